@@ -151,9 +151,7 @@ impl ConnectionArgs {
         connection.properties.extend(explicit.properties);
         Ok(connection)
     }
-}
 
-impl ConnectionArgs {
     /// Returns the flags for a second cluster. Only [`Self::explicit`] may resolve them, because the environment and the
     /// current profile describe the first one.
     pub(crate) fn of_second_cluster(

@@ -74,7 +74,7 @@ impl Defaults {
         }
 
         for name in COMPARED_BY_VALUE.into_iter().filter(|name| is_wanted(name)) {
-            if let Some(value) = source.effective.get(name).filter(|value| self.configs.get(name) != Some(value)) {
+            if let Some(value) = effective_value(source, name).filter(|value| self.configs.get(name) != Some(value)) {
                 translation.configs.insert(name.to_owned(), value.clone());
             }
         }
@@ -104,6 +104,28 @@ pub(crate) fn tombstone_retention_ms(source: &TopicConfigs) -> Option<i64> {
 
 pub(crate) fn is_compacted(source: &TopicConfigs) -> bool {
     source.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+}
+
+/// Returns whether retention or compaction would remove records from a copy that the source keeps. Only the operator's
+/// settings can cause that. The arguments are effective configs.
+pub(crate) fn keeps_less(copy: &Configs, source: &Configs) -> bool {
+    // A negative limit, or none, is infinite.
+    let limit = |configs: &Configs, name| configs.get(name).and_then(|it| it.parse::<u64>().ok()).unwrap_or(u64::MAX);
+    let has_policy = |configs: &Configs, policy| configs.get("cleanup.policy").is_some_and(|it| it.contains(policy));
+
+    let has_new_policy = ["delete", "compact"].into_iter().any(|it| has_policy(copy, it) && !has_policy(source, it));
+    let has_lower_limit = ["retention.ms", "retention.bytes"].into_iter().any(|it| limit(copy, it) < limit(source, it));
+    has_new_policy || (has_lower_limit && has_policy(copy, "delete"))
+}
+
+/// Before Kafka 3.6, one config limited timestamps in both directions (KIP-937).
+fn effective_value<'a>(source: &'a TopicConfigs, name: &str) -> Option<&'a String> {
+    match (source.effective.get(name), name) {
+        (None, "message.timestamp.after.max.ms" | "message.timestamp.before.max.ms") => {
+            source.effective.get("message.timestamp.difference.max.ms")
+        }
+        (value, _) => value,
+    }
 }
 
 fn is_portable(name: &str) -> bool {
@@ -140,5 +162,28 @@ mod tests {
 
         assert_eq!(translation.configs, configs(&[("cleanup.policy", "compact"), ("segment.ms", "5")]));
         assert_eq!(translation.skipped, skipped);
+    }
+
+    #[test]
+    fn a_copy_accepts_the_timestamps_that_an_old_source_does() {
+        let limits = |ms| configs(&[("message.timestamp.after.max.ms", ms), ("message.timestamp.before.max.ms", ms)]);
+        let effective = configs(&[("message.timestamp.difference.max.ms", "9")]);
+
+        let defaults = Defaults { replication_factor: 3, configs: limits("1") };
+        let source = TopicConfigs { effective, ..TopicConfigs::default() };
+        assert_eq!(defaults.translate(&source, &Settings::default()).configs, limits("9"));
+    }
+
+    #[test]
+    fn a_copy_keeps_less_with_a_lower_limit_or_a_further_policy() {
+        let topic = |policy, retention_ms| configs(&[("cleanup.policy", policy), ("retention.ms", retention_ms)]);
+
+        assert!(keeps_less(&topic("delete", "5"), &topic("delete", "6")));
+        assert!(keeps_less(&topic("delete", "5"), &topic("delete", "-1")));
+        assert!(keeps_less(&topic("compact,delete", "5"), &topic("compact", "5")));
+        assert!(keeps_less(&topic("compact", "5"), &topic("delete", "5")));
+
+        assert!(!keeps_less(&topic("delete", "-1"), &topic("delete", "5")));
+        assert!(!keeps_less(&topic("compact", "5"), &topic("compact,delete", "6")));
     }
 }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::environment::Environment;
 use crate::error::Result;
-use crate::journal::{Journal, Reader};
 use crate::state::Phase;
+use crate::state_topic::{Reader, Writer};
 
 /// Returns the topics that [`delete`] would delete.
 ///
@@ -24,22 +24,22 @@ pub async fn hidden_topics(env: &dyn Environment, name: &str) -> Result<Vec<Arc<
 /// # Errors
 /// The mirror does not exist, a promotion has published only some of its topics, or a request has failed.
 pub async fn delete(env: &dyn Environment, name: &str) -> Result<()> {
-    let (mut journal, mut state) = Journal::take_over(env, name).await?;
+    let (mut writer, mut state) = Writer::take_over(env, name).await?;
     match state.phase {
         Phase::Promoting => return state.check_is_copying(name),
         Phase::Copying => {
             state.phase = Phase::Deleting;
-            journal.save(&mut state).await?;
+            writer.save(&mut state).await?;
         }
         Phase::Promoted | Phase::Deleting => {}
     }
 
-    let mut topics = journal.retry(async || journal.reader.own_metadata().await).await?.topics;
-    let state_topic = topics.remove(&journal.reader.topic()).map(|topic| topic.id);
+    let mut topics = writer.retry(async || writer.reader.own_metadata().await).await?.topics;
+    let state_topic = topics.remove(&writer.reader.topic()).map(|topic| topic.id);
     // A broker that lags may still list topics that a promotion has published.
     let copies = topics.values().map(|topic| topic.id).filter(|_| state.phase == Phase::Deleting);
 
-    let client = journal.client();
+    let client = writer.client();
     for ids in [Vec::from_iter(copies), Vec::from_iter(state_topic)] {
         client.retry(async || client.delete_topics(&ids).await).await?;
     }

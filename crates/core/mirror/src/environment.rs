@@ -6,7 +6,7 @@ use futures_util::future::LocalBoxFuture;
 use ottla_client_core::{Now, Target, VersionedRequest};
 use ottla_protocol::messages::ResponseBody;
 
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, Side};
 use crate::status::Status;
 
 /// The clusters, the clock and the user of a mirror.
@@ -48,6 +48,17 @@ pub enum Endpoint {
         /// `None` for an ordinary client.
         client_id: Option<String>,
     },
+}
+
+impl Endpoint {
+    /// Returns the cluster.
+    #[must_use]
+    pub const fn side(&self) -> Side {
+        match self {
+            Self::Source => Side::Source,
+            Self::Destination { .. } => Side::Destination,
+        }
+    }
 }
 
 /// Something that the user of a long command should see.

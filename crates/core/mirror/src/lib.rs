@@ -8,8 +8,8 @@
 //!
 //! - `plan`, `run`, `status`, `verify`, `promote` and `delete` are the commands.
 //! - `copier` is the loop that `run` and `promote` share. It converts `batches`, and follows `configs` and `groups`.
-//! - `state` is what a mirror remembers, and `journal` stores that in a hidden topic. `settings` selects what to copy.
-//! - `client` has the requests.
+//! - `state` is what a mirror remembers, and `state_topic` stores that in a hidden topic. `settings` selects what to copy.
+//! - `client` has the requests, and `log` decodes a partition for comparisons.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
@@ -21,12 +21,13 @@ mod delete;
 mod environment;
 mod error;
 mod groups;
-mod journal;
+mod log;
 mod plan;
 mod promote;
 mod run;
 mod settings;
 mod state;
+mod state_topic;
 mod status;
 mod verify;
 

@@ -11,13 +11,13 @@ use ottla_text::{abbreviate, matches_glob};
 use serde::Serialize;
 
 use crate::client::{CONCURRENT_REQUESTS, Client, Configs, FetchLimits, Metadata, all};
-use crate::configs::{Defaults, is_compacted, new_topic, tombstone_retention_ms};
+use crate::configs::{Defaults, is_compacted, keeps_less, new_topic, tombstone_retention_ms};
 use crate::environment::Environment;
 use crate::error::{Error, Result};
 use crate::groups::Snapshot;
-use crate::journal::Reader;
 use crate::settings::Settings;
 use crate::state::{Failure, State};
+use crate::state_topic::Reader;
 
 pub(crate) const NAME_IS_TAKEN: &str =
     "the destination has a topic with this name; delete that, or leave it out with --exclude-topic";
@@ -199,6 +199,7 @@ async fn check_configs(
     source: &Metadata,
 ) {
     let mut topics = BTreeMap::new();
+    let mut originals = BTreeMap::new();
     let mut short_lived = Vec::new();
     for (name, described) in Client::source(destination.env).describe_configs(source.topics.keys().cloned()).await {
         let described = match described {
@@ -215,19 +216,31 @@ async fn check_configs(
 
         let translation = defaults.translate(&described, settings);
         let planned = plan.topic_mut(&name);
-        topics.insert(name, new_topic(mirror, settings, planned.partitions, translation.configs.clone()));
+        topics.insert(Arc::clone(&name), new_topic(mirror, settings, planned.partitions, translation.configs.clone()));
+        originals.insert(name, described.effective);
         planned.configs = translation.configs;
         planned.skipped_configs = translation.skipped;
     }
 
+    let mut shrinking = Vec::new();
     for (name, result) in destination.validate_topics(&topics).await {
-        if let Err(error) = result {
-            let is_config = error.code() == Some(ErrorCode::InvalidConfig);
-            let next_step = if is_config { "; use --topic-config or --exclude-config" } else { "" };
-            plan.block(&name, format!("{error}{next_step}"));
+        match result {
+            Ok(copy) if keeps_less(&copy.effective, &originals[&name]) => shrinking.push(name),
+            Ok(_) => {}
+            Err(error) => {
+                let is_config = error.code() == Some(ErrorCode::InvalidConfig);
+                let next_step = if is_config { "; use --topic-config or --exclude-config" } else { "" };
+                plan.block(&name, format!("{error}{next_step}"));
+            }
         }
     }
 
+    if !shrinking.is_empty() {
+        plan.warnings.push(format!(
+            "with these configs, the promotion lets retention or compaction remove records that the source keeps in {}",
+            abbreviate(&shrinking)
+        ));
+    }
     if !short_lived.is_empty() {
         plan.warnings.push(format!(
             "the source keeps tombstones for less than an hour in {}, and a copy that is further behind fails; raise \

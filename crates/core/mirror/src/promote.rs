@@ -22,8 +22,8 @@ use crate::copier::Copier;
 use crate::environment::Environment;
 use crate::error::{Error, Result, Side};
 use crate::groups::Snapshot;
-use crate::journal::{Journal, Reader};
 use crate::state::{Phase, State};
+use crate::state_topic::{Reader, Writer};
 use crate::status::{Status, failures};
 
 /// How long a promotion waits for each broker to show the topics.
@@ -79,26 +79,26 @@ pub async fn await_standstill(
 /// # Errors
 /// [`Error::Blocked`] if the source has changed, or the copy cannot become complete. The mirror is then unchanged.
 pub async fn promote(env: &dyn Environment, name: &str, standstill: Standstill) -> Result<Promotion> {
-    let (journal, state) = Journal::take_over(env, name).await?;
+    let (writer, state) = Writer::take_over(env, name).await?;
     if state.phase != Phase::Copying {
-        return finish(journal, state).await;
+        return finish(writer, state).await;
     }
 
-    let client = journal.client().clone();
+    let client = writer.client().clone();
     let defaults = client.retry(async || Defaults::read(&client, name, &state.settings).await).await?;
-    let mut copier = Copier::new(journal, state, defaults);
+    let mut copier = Copier::new(writer, state, defaults);
     let result = complete(&mut copier, &standstill.0).await;
 
-    let Copier { mut journal, mut state, .. } = copier;
+    let Copier { mut writer, mut state, .. } = copier;
     if let Err(error) = result {
-        journal.release(&mut state).await;
+        writer.release(&mut state).await;
         return Err(error);
     }
 
     state.phase = Phase::Promoting;
     state.obstacles.clear();
-    journal.save(&mut state).await?;
-    finish(journal, state).await
+    writer.save(&mut state).await?;
+    finish(writer, state).await
 }
 
 /// Publishes the copies as they are, without the source and without the mirror's process. Open transactions are
@@ -107,12 +107,12 @@ pub async fn promote(env: &dyn Environment, name: &str, standstill: Standstill) 
 /// # Errors
 /// The destination has a partition without a leader, or another process has taken over.
 pub async fn force_promotion(env: &dyn Environment, name: &str) -> Result<Promotion> {
-    let (mut journal, mut state) = Journal::take_over(env, name).await?;
+    let (mut writer, mut state) = Writer::take_over(env, name).await?;
     if state.phase == Phase::Copying {
-        let (copies, ends) = match settled_copies(&journal).await {
+        let (copies, ends) = match settled_copies(&writer).await {
             Ok(found) => found,
             Err(error) => {
-                journal.release(&mut state).await;
+                writer.release(&mut state).await;
                 return Err(error);
             }
         };
@@ -126,24 +126,24 @@ pub async fn force_promotion(env: &dyn Environment, name: &str) -> Result<Promot
 
         state.phase = Phase::Promoting;
         state.was_forced = true;
-        journal.save(&mut state).await?;
+        writer.save(&mut state).await?;
     }
 
-    finish(journal, state).await
+    finish(writer, state).await
 }
 
 /// Makes the copies and the groups equal to `expected`, which the source must still be.
 async fn complete(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
     catch_up(copier, expected).await?;
 
-    let client = copier.journal.client().clone();
+    let client = copier.writer.client().clone();
     let commit = async || {
         copier.groups.set_final(expected.clone());
-        copier.groups.commit(&client, &copier.journal.copies().await?, &mut copier.state).await
+        copier.groups.commit(&client, &copier.writer.copies().await?, &mut copier.state).await
     };
     client.retry(commit).await?;
 
-    let (copies, ends) = settled_copies(&copier.journal).await?;
+    let (copies, ends) = settled_copies(&copier.writer).await?;
     let mut reasons = differences(&copies, &ends, &copier.state, expected);
     reasons.extend(changes(expected, &read_stable(&Client::source(client.env), &copier.state).await?));
     if reasons.is_empty() { Ok(()) } else { Err(Error::Blocked(reasons)) }
@@ -151,7 +151,7 @@ async fn complete(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
 
 /// Copies for as long as that makes progress.
 async fn catch_up(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
-    let client = copier.journal.client().clone();
+    let client = copier.writer.client().clone();
     let mut last_progress = (0, client.uptime());
     loop {
         copier.trim_soon();
@@ -187,33 +187,33 @@ async fn catch_up(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
 }
 
 /// Ends the open transactions, and publishes the topics that are still hidden. Every step can be repeated.
-async fn finish(mut journal: Journal<'_>, mut state: State) -> Result<Promotion> {
+async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
     let mut aborted_transactions = 0;
     match state.phase {
         Phase::Promoting => {
-            aborted_transactions = seal(&journal, &state).await?;
-            publish(&journal).await?;
+            aborted_transactions = seal(&writer, &state).await?;
+            publish(&writer).await?;
 
             state.phase = Phase::Promoted;
-            journal.save(&mut state).await?;
-            await_publication(&journal).await;
+            writer.save(&mut state).await?;
+            await_publication(&writer).await;
         }
         Phase::Promoted => {}
-        Phase::Copying | Phase::Deleting => state.check_is_copying(journal.name())?,
+        Phase::Copying | Phase::Deleting => state.check_is_copying(writer.name())?,
     }
 
-    let status = Status::of(journal.name(), &state, state.saved_at);
+    let status = Status::of(writer.name(), &state, state.saved_at);
     Ok(Promotion { status, aborted_transactions })
 }
 
 /// Aborts the open transactions, which would block `read_committed` forever. Returns their number.
 ///
 /// If the destination has lost the end of a copy, its offsets are not used again. A group may have committed them.
-async fn seal(journal: &Journal<'_>, state: &State) -> Result<usize> {
+async fn seal(writer: &Writer<'_>, state: &State) -> Result<usize> {
     let aborted = RefCell::new(BTreeSet::new());
     let attempt = async || {
-        let client = journal.client();
-        let copies = journal.copies().await?;
+        let client = writer.client();
+        let copies = writer.copies().await?;
         let partitions = copies.all_partitions();
 
         let mut chunks = BTreeMap::new();
@@ -230,23 +230,23 @@ async fn seal(journal: &Journal<'_>, state: &State) -> Result<usize> {
         if is_sealed { Ok(()) } else { Err(Side::Destination.error(ErrorCode::OffsetNotAvailable)) }
     };
 
-    journal.retry(attempt).await?;
+    writer.retry(attempt).await?;
     Ok(aborted.into_inner().len())
 }
 
 /// Setting a topic's restore id to its topic id removes it (ADR 0028).
-async fn publish(journal: &Journal<'_>) -> Result<()> {
+async fn publish(writer: &Writer<'_>) -> Result<()> {
     let attempt = async || {
-        let copies = journal.copies().await?.topics.into_iter();
+        let copies = writer.copies().await?.topics.into_iter();
         let changes = copies.map(|(name, copy)| (name, vec![(RESTORE_ID.to_owned(), Some(copy.id.to_string()))]));
-        all(journal.client().alter_configs(&changes.collect()).await).map(drop)
+        all(writer.client().alter_configs(&changes.collect()).await).map(drop)
     };
-    journal.retry(attempt).await
+    writer.retry(attempt).await
 }
 
 /// Waits briefly until no broker hides a topic. The publication is committed, so a slow broker is no failure.
-async fn await_publication(journal: &Journal<'_>) {
-    let client = journal.client();
+async fn await_publication(writer: &Writer<'_>) {
+    let client = writer.client();
     let deadline = client.uptime() + PROPAGATION_LIMIT;
     let brokers = client.metadata().await.map(|metadata| metadata.brokers).unwrap_or_default();
 
@@ -262,13 +262,13 @@ async fn await_publication(journal: &Journal<'_>) {
 }
 
 /// Returns the hidden topics, and their ends after all earlier appends.
-async fn settled_copies(journal: &Journal<'_>) -> Result<(Metadata, BTreeMap<TopicPartition, Offset>)> {
+async fn settled_copies(writer: &Writer<'_>) -> Result<(Metadata, BTreeMap<TopicPartition, Offset>)> {
     let attempt = async || {
-        let copies = journal.copies().await?;
-        let ends = all(journal.client().settled_ends(&copies, &copies.all_partitions()).await)?;
+        let copies = writer.copies().await?;
+        let ends = all(writer.client().settled_ends(&copies, &copies.all_partitions()).await)?;
         Ok((copies, ends))
     };
-    journal.retry(attempt).await
+    writer.retry(attempt).await
 }
 
 async fn read_stable(source: &Client<'_>, state: &State) -> Result<Snapshot> {

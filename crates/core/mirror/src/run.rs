@@ -10,9 +10,9 @@ use crate::configs::Defaults;
 use crate::copier::Copier;
 use crate::environment::{Environment, Event};
 use crate::error::{Error, Result};
-use crate::journal::{Journal, Reader};
 use crate::settings::Settings;
 use crate::state::{Phase, State};
+use crate::state_topic::{Reader, Writer};
 
 /// How often a waiting process reads the state.
 const STANDBY_INTERVAL: Duration = Duration::from_secs(1);
@@ -64,8 +64,8 @@ async fn copy<'a>(
     new_settings: &mut Option<&Settings>,
 ) -> Result<Infallible> {
     let env = reader.client.env;
-    *generation = Journal::next_generation(reader).await?;
-    let (journal, mut state) = Journal::take_over_as(env, name, *generation).await?;
+    *generation = Writer::next_generation(reader).await?;
+    let (writer, mut state) = Writer::take_over_as(env, name, *generation).await?;
     state.check_is_copying(name)?;
 
     if let Some(settings) = new_settings {
@@ -73,7 +73,7 @@ async fn copy<'a>(
     }
     let defaults = reader.client.retry(async || Defaults::read(&reader.client, name, &state.settings).await).await?;
 
-    let mut copier = Copier::new(journal, state, defaults);
+    let mut copier = Copier::new(writer, state, defaults);
     copier.save().await?;
     *new_settings = None;
 

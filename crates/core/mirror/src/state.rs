@@ -105,6 +105,8 @@ pub(crate) struct PartitionState {
 pub enum Failure {
     /// The source has deleted the topic, and created another with its name.
     Recreated,
+    /// The source has no topic ids, and has compacted all records that would show whether the topic is the same.
+    Unrecognizable { partition: i32 },
     /// The source has lost records that are in the copy, as in an unclean election.
     Truncated { partition: i32 },
     /// The copy was so far behind that compaction may have removed tombstones or transaction markers.
@@ -192,6 +194,11 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Recreated => write!(f, "the source has deleted the topic, and created it again"),
+            Self::Unrecognizable { partition } => write!(
+                f,
+                "the source has no topic ids, and has compacted all copied records of partition {partition}, so it may \
+                 have re-created the topic"
+            ),
             Self::Truncated { partition } => {
                 write!(f, "the source has lost records of partition {partition} that are in the copy")
             }

@@ -10,9 +10,9 @@ use serde::Serialize;
 use crate::client::Client;
 use crate::environment::Environment;
 use crate::error::Result;
-use crate::journal::Reader;
 use crate::settings::Settings;
 use crate::state::{Failure, PartitionState, Phase, State, TopicState};
+use crate::state_topic::Reader;
 
 /// Keeps a report within the size that a broker accepts.
 const MAX_REPORTED_CHARS: usize = 500;
@@ -120,6 +120,7 @@ impl Status {
             is_promoted: self.phase == Phase::Promoted,
             topics: self.topics.len(),
             lag_offsets: self.lag,
+            overtaken_offsets: self.topics.iter().map(|topic| topic.overtaken).sum(),
             problems: self.problems.len(),
             first_problem: self.problems.first().map(shorten),
         }

@@ -1,7 +1,9 @@
 //! Runs the logic of a mirror on tokio, with admin clients.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
@@ -12,7 +14,7 @@ use ottla_mirror::{Endpoint, Environment, Event, Now, Phase, Problem, Side, Stat
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::ResponseBody;
 
-use super::status::{describe_lag, next_step};
+use super::status::{describe_lag, explain, overtaking_warning};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::progress::Progress;
@@ -34,6 +36,8 @@ pub(super) struct Driver<'a> {
     /// The last note about the lag, and when it was printed.
     last_note: RefCell<Option<(String, Instant)>>,
     problems: RefCell<Vec<Problem>>,
+    /// The topics about whose retention the user has been warned.
+    overtaken: RefCell<BTreeSet<Arc<str>>>,
     pub(super) schema_problem: RefCell<Option<String>>,
 }
 
@@ -53,6 +57,7 @@ impl<'a> Driver<'a> {
             compared: Cell::new(0),
             last_note: RefCell::default(),
             problems: RefCell::default(),
+            overtaken: RefCell::default(),
             schema_problem: RefCell::default(),
         })
     }
@@ -91,15 +96,25 @@ impl<'a> Driver<'a> {
         Ok(admin)
     }
 
-    fn on_status(&self, status: &Status) {
+    fn report_problems(&self, status: &Status) {
         let known = self.problems.replace(status.problems.clone());
         for problem in status.problems.iter().filter(|problem| !known.contains(problem)) {
-            self.cx.warn(format!("{problem}{}", next_step(problem)));
+            self.cx.warn(explain(problem, status.phase));
         }
         if status.problems.is_empty() && !known.is_empty() {
             self.cx.note("The mirror has no problems any more.");
         }
 
+        for topic in &status.topics {
+            if let Some(warning) = overtaking_warning(topic)
+                && self.overtaken.borrow_mut().insert(Arc::clone(&topic.name))
+            {
+                self.cx.warn(warning);
+            }
+        }
+    }
+
+    fn report_progress(&self, status: &Status) {
         let (Some(progress), Some(lag), Phase::Copying) = (&*self.progress.borrow(), status.lag, status.phase) else {
             return;
         };
@@ -131,7 +146,7 @@ impl Environment for Driver<'_> {
         target: Target,
         request: VersionedRequest,
     ) -> LocalBoxFuture<'_, ottla_mirror::Result<ResponseBody>> {
-        let side = if *to == Endpoint::Source { Side::Source } else { Side::Destination };
+        let side = to.side();
         let admin = self.admin(to);
         let call = async move { admin?.call_versioned(target, request).await };
         call.map(move |result| result.map_err(|error| request_error(side, &error))).boxed_local()
@@ -152,7 +167,10 @@ impl Environment for Driver<'_> {
 
     fn notify(&self, event: Event<'_>) {
         match event {
-            Event::Progress(status) => self.on_status(status),
+            Event::Progress(status) => {
+                self.report_problems(status);
+                self.report_progress(status);
+            }
             Event::Interrupted(error @ ottla_mirror::Error::Fenced) => {
                 self.cx.note(format!("Waiting, because {error}."));
             }
@@ -199,9 +217,7 @@ impl From<ottla_mirror::Error> for Error {
                 Self::new(Exit::NotFound, error.to_string()).hint("list the mirrors with `ottla mirror status`")
             }
             ottla_mirror::Error::Fenced => Self::new(Exit::Conflict, error.to_string()).hint("run the command again"),
-            ottla_mirror::Error::Blocked(reasons) => {
-                reasons.into_iter().fold(Self::new(Exit::CheckFailed, "the mirror cannot do that now"), Self::why)
-            }
+            ottla_mirror::Error::Blocked(_) => Self::new(Exit::CheckFailed, error.to_string()),
         }
     }
 }

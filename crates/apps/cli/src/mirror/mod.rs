@@ -31,8 +31,8 @@ enum Command {
     /// Records keep their offsets. Clients cannot see the copies until `ottla mirror promote`, which also ends this
     /// command. After an interruption, run it again. The flags replace those of earlier runs.
     #[command(after_help = examples(&[
-        "ottla mirror run shop --source kafka:9092 --dry-run",
-        "ottla mirror run shop --source-config old.properties --topic 'shop.*' --source-registry http://registry:8081",
+        "ottla mirror run shop --source-profile old --dry-run",
+        "ottla mirror run shop --source-profile old --topic 'order*' --throttle 50MiB  # until Ctrl-C",
     ]))]
     Run(start::RunArgs),
     /// Show the progress and the problems of a mirror, or list all mirrors.
@@ -44,15 +44,15 @@ enum Command {
     ///
     /// The mirror can keep running. After a promotion, this checks only that the source has received nothing since.
     /// The command exits with 10 if it finds a difference.
-    #[command(after_help = examples(&["ottla mirror verify shop --source kafka:9092"]))]
+    #[command(after_help = examples(&["ottla mirror verify shop --source-profile old"]))]
     Verify(verify::VerifyArgs),
     /// End a mirror, and show its topics to clients.
     ///
     /// Stop the applications first. The command checks that the source is quiet, and copies the rest. If a check fails,
     /// it exits with 10 and the mirror continues.
     #[command(after_help = examples(&[
-        "ottla mirror promote shop --source kafka:9092",
-        "ottla mirror promote shop --force  # the source is lost",
+        "ottla mirror promote shop --source-profile old",
+        "ottla mirror promote shop --force --yes  # if the source is lost",
     ]))]
     Promote(promote::PromoteArgs),
     /// Delete a mirror and its hidden topics. Promoted topics and the source stay as they are.

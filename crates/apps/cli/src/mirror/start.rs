@@ -130,9 +130,7 @@ async fn check_plan(
     if blockers.is_empty() {
         return Ok(());
     }
-    Err(blockers
-        .into_iter()
-        .fold(Error::new(Exit::CheckFailed, "the mirror is blocked; nothing was changed"), Error::why))
+    Err(Error::new(Exit::CheckFailed, "the mirror is blocked; nothing was changed").why(blockers.join("; ")))
 }
 
 fn report(plan: &Plan, schemas: String) -> Report {

@@ -71,10 +71,7 @@ pub(super) fn report(status: &Status) -> Report {
     ]);
     report = report.table(Table::new(["TOPIC", "PARTITIONS", "COPIED", "LAG", "NOTE"], status.topics.iter().map(row)));
 
-    let problems = Vec::from_iter(status.problems.iter().map(|problem| {
-        let step = if status.phase == Phase::Copying { next_step(problem) } else { String::new() };
-        format!("  - {problem}{step}")
-    }));
+    let problems = Vec::from_iter(status.problems.iter().map(|it| format!("  - {}", explain(it, status.phase))));
     if problems.is_empty() { report } else { report.text(format!("Problems:\n{}", problems.join("\n"))) }
 }
 
@@ -100,9 +97,21 @@ pub(super) fn describe_lag(status: &Status) -> String {
     }
 }
 
-/// Returns what to do about a problem, as the continuation of its sentence.
-pub(super) fn next_step(problem: &Problem) -> String {
-    let Problem::Failed { topic, failure } = problem else { return String::new() };
+/// Returns `None` unless the source's retention has overtaken the copy of a topic.
+fn describe_overtaking(topic: &TopicStatus) -> Option<String> {
+    let records = plural(topic.overtaken, "record");
+    (topic.overtaken > 0).then(|| format!("the source deleted {records} before the copy got there"))
+}
+
+/// Like [`describe_overtaking`], with the name of the topic.
+pub(super) fn overtaking_warning(topic: &TopicStatus) -> Option<String> {
+    Some(format!("{}: {}", topic.name, describe_overtaking(topic)?))
+}
+
+/// Returns a problem with what to do about it. Once a promotion has begun, a deleted copy would not be made again.
+pub(super) fn explain(problem: &Problem, phase: Phase) -> String {
+    let (Problem::Failed { topic, failure }, Phase::Copying) = (problem, phase) else { return problem.to_string() };
+
     let preparation = match failure {
         Failure::OldFormat { .. } => {
             "Delete those records in the source, or restart the mirror with --exclude-topic. Then"
@@ -111,12 +120,13 @@ pub(super) fn next_step(problem: &Problem) -> String {
             "If a whole copy takes that long, raise that config. To copy it again,"
         }
         Failure::Recreated
+        | Failure::Unrecognizable { .. }
         | Failure::Truncated { .. }
         | Failure::OpenTransactions { .. }
         | Failure::Overlap { .. }
         | Failure::UnknownOrigin { .. } => "To copy it again as the source has it now,",
     };
-    format!(". {preparation} run `ottla topic delete {}` in the destination", shell_word(topic))
+    format!("{problem}. {preparation} run `ottla topic delete {}` in the destination", shell_word(topic))
 }
 
 fn state(status: &Status) -> Cell {
@@ -133,11 +143,8 @@ fn state(status: &Status) -> Cell {
 fn row(topic: &TopicStatus) -> [Cell; 5] {
     let note = if topic.failure.is_some() {
         Cell::from("failed").bad()
-    } else if topic.overtaken > 0 {
-        Cell::from(format!("the source deleted {} before the copy reached them", plural(topic.overtaken, "record")))
-            .warn()
     } else {
-        Cell::from("")
+        Cell::from(describe_overtaking(topic).unwrap_or_default()).warn()
     };
     [
         topic.name.to_string().into(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use clap::Args;
 use ottla_client::TopicPartition;
 use ottla_mirror::{Comparison, Phase};
-use ottla_operations::text::plural;
+use ottla_operations::text::{abbreviate, plural};
 use serde::Serialize;
 
 use super::driver::{Driver, parse_name};
@@ -61,7 +61,7 @@ pub(super) async fn run(args: VerifyArgs, cx: &Context) -> Result<()> {
     }
     let error =
         Error::new(Exit::CheckFailed, format!("the source differs in {}", plural(differences.len(), "partition")));
-    Err(differences.into_iter().fold(error, Error::why).hint(if status.phase == Phase::Promoted {
+    Err(error.why(abbreviate(&differences)).hint(if status.phase == Phase::Promoted {
         "find the application that still writes to the source, and move those records with `ottla consume` and `ottla produce`"
     } else {
         "to copy a topic again, delete it in the destination with `ottla topic delete`"

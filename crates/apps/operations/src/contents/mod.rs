@@ -35,7 +35,6 @@ use self::located::Located;
 pub use self::plan::{Difference, Plan, Target};
 pub use self::scope::{Scope, Scopes};
 use self::topics::ExistingTopics;
-
 use crate::access::Caller;
 use crate::failure::{Failure, Rejection};
 use crate::registry::Registry;

@@ -12,7 +12,7 @@ use std::sync::Mutex;
 
 use crate::demo::wait_for_groups;
 use crate::harness::{Running, Signal, test_name};
-use crate::testkit::{Cluster, HelpPage, TempDir, environment, exit};
+use crate::testkit::{Cluster, HelpPage, TempDir, environment, exit, wait_until};
 
 /// How many help pages are tested at once, each on its own cluster. This saves time, because a cluster
 /// mostly waits for elections and rebalances.
@@ -62,6 +62,10 @@ fn help_examples_run() {
 fn run_page(page: &HelpPage) {
     let examples: Vec<&str> = page.section("Examples:").collect();
     assert!(examples.iter().any(|example| example.contains(&page.command)), "`{}` has no example", page.command);
+    if page.command.starts_with("ottla mirror") {
+        return run_mirror_page(page, &examples);
+    }
+
     let is_local = ["ottla profile", "ottla completion"].iter().any(|prefix| page.command.starts_with(prefix));
     let is_security = SECURITY_COMMANDS.iter().any(|prefix| page.command.starts_with(prefix));
     let start = || if is_security { Cluster::own_process(1, &AUTHORIZER) } else { Cluster::own(3) };
@@ -78,6 +82,24 @@ fn run_page(page: &HelpPage) {
     for command in commands {
         run(command, &dir, cluster.as_ref());
     }
+}
+
+/// The fixture is in the source, which has the profile `old`. Unless the page starts the mirror, that is running.
+fn run_mirror_page(page: &HelpPage, examples: &[&str]) {
+    let (source, destination) = (Cluster::own(1), Cluster::own(1));
+    let dir = TempDir::new("examples");
+    for command in FIXTURE.into_iter().chain([&*format!("ottla profile set old -b {}", source.bootstrap())]) {
+        run(command, &dir, Some(&source));
+    }
+
+    let mut mirror = None;
+    if page.command != "ottla mirror run" {
+        mirror = Some(destination.spawn(&["mirror", "run", "shop", "--source", source.bootstrap()]));
+        wait_until(|| destination.ottla(&["mirror", "status", "shop"]).code == exit::SUCCESS);
+    }
+
+    examples.iter().for_each(|example| run(example, &dir, Some(&destination)));
+    drop(mirror);
 }
 
 #[test]

@@ -26,6 +26,7 @@ mod demo;
 mod doctor;
 mod examples;
 mod failures;
+mod mirror;
 mod produce;
 mod producer;
 mod profile;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::OrdSet;
 use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{Offset, PartitionId};
@@ -14,6 +14,7 @@ use crate::budget::{PartitionFootprint, config_bytes};
 use crate::interface::event::PartitionName;
 use crate::interface::memory::BudgetReport;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
+use crate::primitives::time::Mono;
 use crate::quorum::raft::QuorumStatus;
 
 /// Cluster-wide counts. The active controller reports them, because a leaderless partition or a fenced broker cannot
@@ -60,7 +61,8 @@ impl Node {
 
         let recovering = self.raft.is_recovering().then_some(NodeProblem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(NodeProblem::MetadataDamaged);
-        let restores = self.hidden_topic_problems();
+        let restores = self.image().configs.hidden_topics().filter(|(_, id)| !self.has_mirror(id));
+        let restores = restores.filter_map(|(topic, _)| self.unfinished_restore(topic));
         let budgets = self.budgets().filter_map(|report| report.into_problem(&self.budgets.pool));
         let quorum = no_controller.into_iter().chain(leaderless).chain(recovering).chain(damaged);
         quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
@@ -84,37 +86,38 @@ impl Node {
         }
     }
 
-    /// Lists each unfinished restore, and each mirror once for all of its topics.
-    fn hidden_topic_problems(&self) -> Vec<NodeProblem> {
-        let configs = &self.image().configs;
-        let mut problems = Vec::new();
-        let mut copies = OrdMap::<&str, Vec<&str>>::new();
-        let mut mirrors = Vec::new();
-        for (topic, id) in configs.hidden_topics() {
+    /// Lists the mirrors whose state this node leads, unless they have been promoted. Whether one has stopped depends on
+    /// the time, and an idle node takes no steps, so they are not among [`Self::problems`].
+    #[must_use]
+    pub fn mirrors(&self, now: Mono) -> Vec<NodeProblem> {
+        let mut states = Vec::new();
+        let mut with_copies = OrdSet::new();
+        for (topic, id) in self.image().configs.hidden_topics() {
             match MirrorId::parse(id) {
-                Some(mirror) if MirrorId::of_state_topic(topic) == Some(mirror) => mirrors.push((mirror.name, topic)),
-                Some(mirror) => copies.entry(mirror.name).or_default().push(topic),
-                None => problems.extend(self.unfinished_restore(topic)),
+                Some(mirror) if MirrorId::of_state_topic(topic) == Some(mirror) => states.push((mirror.name, topic)),
+                Some(mirror) => _ = with_copies.insert(mirror.name),
+                None => {}
             }
         }
 
-        for (name, state_topic) in mirrors {
-            let has_copies = copies.remove(name).is_some();
-            problems.extend(self.unfinished_mirror(state_topic, has_copies));
-        }
-
-        // Without the state of its mirror, a copy can only be deleted.
-        problems.extend(copies.into_values().flatten().filter_map(|topic| self.unfinished_restore(topic)));
-        problems
+        let mirrors = states.into_iter();
+        mirrors.filter_map(|(name, topic)| self.unfinished_mirror(topic, with_copies.contains(name), now)).collect()
     }
 
     /// A mirror without hidden copies has been promoted, unless it reports that it is still running.
-    fn unfinished_mirror(&self, state_topic: &str, has_copies: bool) -> Option<NodeProblem> {
+    fn unfinished_mirror(&self, state_topic: &str, has_copies: bool, now: Mono) -> Option<NodeProblem> {
         let log = LogId { topic_id: self.image().topics.by_name(state_topic)?.id, partition: PartitionId::new(0) };
-        let status = self.broker.mirror_status(log, self.last_step)?;
+        let status = self.broker.mirror_status(log, now)?;
 
         let is_running = !status.is_stopped && status.report.as_ref().is_some_and(|report| !report.is_promoted);
         (has_copies || is_running).then_some(NodeProblem::Mirror(status))
+    }
+
+    /// Returns whether a restore id is that of a mirror which still has its state. Without that, a copy is like an
+    /// abandoned restore.
+    fn has_mirror(&self, restore_id: &str) -> bool {
+        MirrorId::parse(restore_id)
+            .is_some_and(|id| self.image().configs.restore_id(&id.state_topic()) == Some(restore_id))
     }
 
     /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.

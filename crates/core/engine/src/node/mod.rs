@@ -129,8 +129,6 @@ pub struct Node {
     /// The earliest deadline of all roles but the broker. Cached because most inputs do not affect these roles.
     quorum_deadline: Option<Mono>,
     last_event: u64,
-    /// The time of the latest step. Heartbeats keep it at most a few seconds old.
-    last_step: Mono,
     /// Whether the whole cluster is shutting down.
     stops_with_cluster: bool,
 }
@@ -183,7 +181,6 @@ impl Node {
             timers: Timers::default(),
             quorum_deadline: None,
             last_event: 0,
-            last_step: Mono::default(),
             stops_with_cluster: false,
             config,
         }
@@ -207,7 +204,6 @@ impl Node {
             return close_late_requests(inputs, effects);
         }
 
-        self.last_step = now.mono;
         let mut io = Io { now, effects, observer, cause: event::Cause::Node };
         for input in inputs {
             if let Err(Fatal(message)) = self.handle_and_route(input, &mut io) {

@@ -79,6 +79,7 @@ pub(crate) struct RunningMirrors {
     pub(crate) mirror: Mirror,
     pub(crate) topics: usize,
     pub(crate) lag_offsets: Option<u64>,
+    pub(crate) overtaken_offsets: u64,
 }
 
 impl Finding for RunningMirrors {
@@ -97,7 +98,13 @@ impl Finding for RunningMirrors {
             Some(lag) => format!("is {} behind the source", plural(lag, "record")),
             None => "has not measured its lag yet".to_owned(),
         };
-        format!("The mirror {} copies {}, and {lag}.", self.mirror.name, plural(self.topics, "hidden topic"))
+        let topics = plural(self.topics, "hidden topic");
+        let progress = format!("The mirror {} copies {topics}, and {lag}.", self.mirror.name);
+
+        if self.overtaken_offsets == 0 {
+            return progress;
+        }
+        format!("{progress} The source deleted {} before the copy got there.", plural(self.overtaken_offsets, "record"))
     }
 
     fn remedy(&self) -> Remedy {

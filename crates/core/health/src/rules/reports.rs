@@ -199,6 +199,11 @@ fn judge_mirror(status: MirrorStatus) -> Option<Problem> {
     let report = status.report?;
     Some(match report.first_problem {
         Some(first_problem) => Problem::new(FailingMirrors { mirror, first_problem, problems: report.problems }),
-        None => Problem::new(RunningMirrors { mirror, topics: report.topics, lag_offsets: report.lag_offsets }),
+        None => Problem::new(RunningMirrors {
+            mirror,
+            topics: report.topics,
+            lag_offsets: report.lag_offsets,
+            overtaken_offsets: report.overtaken_offsets,
+        }),
     })
 }

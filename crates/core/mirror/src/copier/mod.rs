@@ -26,20 +26,21 @@ use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use self::obstacles::{Obstacles, Task};
 use crate::client::{Client, Leader, Metadata, RETRY_BACKOFF};
 use crate::configs::Defaults;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::groups::GroupCopier;
-use crate::journal::Journal;
 use crate::state::{Failure, State};
+use crate::state_topic::Writer;
 
 /// How often the metadata is read, the groups are copied and the state is saved.
 const SYNC_INTERVAL: Duration = Duration::from_secs(5);
 /// How soon the metadata is read again after an error.
 const ERROR_SYNC_INTERVAL: Duration = Duration::from_millis(250);
+const GROUP_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const CONFIG_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A process that copies. After an error, it has to be replaced through a new takeover.
 pub(crate) struct Copier<'a> {
-    pub(crate) journal: Journal<'a>,
+    pub(crate) writer: Writer<'a>,
     pub(crate) state: State,
     source: Client<'a>,
     defaults: Defaults,
@@ -80,6 +81,8 @@ struct Cursor {
     trimmed_to: Offset,
     /// The last round that has fetched records, so that the other partitions go first.
     served_in: u64,
+    /// The last round that has sent a chunk, for the same reason.
+    sent_in: u64,
 }
 
 /// When each periodic task is due, as an uptime.
@@ -95,10 +98,10 @@ struct Schedule {
 }
 
 impl<'a> Copier<'a> {
-    pub(crate) fn new(journal: Journal<'a>, state: State, defaults: Defaults) -> Self {
+    pub(crate) fn new(writer: Writer<'a>, state: State, defaults: Defaults) -> Self {
         Self {
-            source: Client::source(journal.client().env),
-            journal,
+            source: Client::source(writer.client().env),
+            writer,
             state,
             defaults,
             source_view: None,
@@ -151,23 +154,23 @@ impl<'a> Copier<'a> {
             return Ok(());
         }
 
-        let has_arrived = self.groups.has_arrived(self.journal.client(), &self.copies, &self.state, &self.active).await;
+        let has_arrived = self.groups.has_arrived(self.writer.client(), &self.copies, &self.state, &self.active).await;
         let mut result = Ok(());
         if has_arrived {
             // A forced promotion relies on the saved ends to cover all commits.
             self.save().await?;
             let is_first = self.state.groups_read_at.is_none();
-            result = self.groups.commit(self.journal.client(), &self.copies, &mut self.state).await;
+            result = self.groups.commit(self.writer.client(), &self.copies, &mut self.state).await;
             if is_first {
                 self.save_soon();
             }
         }
-        if result.is_ok() {
-            result = self.groups.read(&self.source, &self.state).await;
-        }
+        let result = result.and(self.groups.read(&self.source, &self.state).await);
 
+        // The first commit in a new cluster has to wait for its coordinator.
+        let is_transient = result.as_ref().is_err_and(Error::is_retriable);
+        self.due.groups = self.now() + if is_transient { GROUP_RETRY_INTERVAL } else { SYNC_INTERVAL };
         self.note(Task::Groups, result);
-        self.due.groups = self.now() + SYNC_INTERVAL;
         Ok(())
     }
 
@@ -177,7 +180,7 @@ impl<'a> Copier<'a> {
         self.state.obstacles = self.obstacles.lasting(now);
         self.state.obstacles.extend(self.source.env.schema_problem());
 
-        self.journal.save(&mut self.state).await?;
+        self.writer.save(&mut self.state).await?;
         self.due.save = self.now() + SYNC_INTERVAL;
         Ok(())
     }

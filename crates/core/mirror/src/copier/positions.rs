@@ -15,6 +15,7 @@ use super::{Copier, Cursor};
 use crate::batches::is_thinned;
 use crate::client::{CONCURRENT_REQUESTS, FetchLimits, Metadata};
 use crate::error::{Result, Side};
+use crate::log::LogReader;
 use crate::state::Failure;
 
 /// What is known about the source's log before the end of the copy.
@@ -32,7 +33,7 @@ impl Copier<'_> {
         let partitions = self.state.partitions().map(|(partition, _)| partition);
         let new = partitions.filter(|partition| self.is_active(partition) && !self.cursors.contains_key(partition));
 
-        for (partition, end) in self.journal.client().settled_ends(&self.copies, &Vec::from_iter(new)).await {
+        for (partition, end) in self.writer.client().settled_ends(&self.copies, &Vec::from_iter(new)).await {
             if self.is_active(&partition)
                 && let Some(end) = self.note(Task::Append(partition.clone()), end)
             {
@@ -138,20 +139,54 @@ impl Copier<'_> {
             }
         }
 
-        let comparisons = stream::iter(undecided).map(async |(partition, (offset, crc), has_id)| {
-            let outcome = match self.source.fetch_at(source, &partition, offset, FetchLimits::ONE_BATCH).await {
-                Ok(fetched)
-                    if parse_header(&fetched.records).is_ok_and(|found| is_other_batch(&found, offset, crc)) =>
-                {
-                    let truncated = Failure::Truncated { partition: partition.partition.get() };
-                    Ok(Continuity::Broken(if has_id { truncated } else { Failure::Recreated }))
-                }
-                Err(error) if error.code() != Some(ErrorCode::OffsetOutOfRange) => Err(error),
-                Ok(_) | Err(_) => Ok(Continuity::Continues),
-            };
+        let comparisons = stream::iter(undecided).map(async |(partition, last_batch, has_id)| {
+            let outcome = self.compare_last_batch(source, &partition, last_batch, has_id).await;
             (partition, outcome)
         });
         outcomes.extend(comparisons.buffered(CONCURRENT_REQUESTS).collect::<Vec<_>>().await);
+    }
+
+    async fn compare_last_batch(
+        &self,
+        source: &Metadata,
+        partition: &TopicPartition,
+        (offset, crc): (Offset, u32),
+        has_id: bool,
+    ) -> Result<Continuity> {
+        let fetched = match self.source.fetch_at(source, partition, offset, FetchLimits::ONE_BATCH).await {
+            // The next fetch finds out which end of the log has moved.
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Ok(Continuity::Continues),
+            result => result?,
+        };
+
+        match parse_header(&fetched.records).map(|found| Likeness::of(&found, offset, crc)) {
+            Ok(Likeness::Same) => Ok(Continuity::Continues),
+            Ok(Likeness::Other) if has_id => {
+                Ok(Continuity::Broken(Failure::Truncated { partition: partition.partition.get() }))
+            }
+            Ok(Likeness::Other) => Ok(Continuity::Broken(Failure::Recreated)),
+            Ok(Likeness::Compacted) | Err(_) if has_id => Ok(Continuity::Continues),
+            Ok(Likeness::Compacted) | Err(_) => self.compare_first_record(partition).await,
+        }
+    }
+
+    /// Looks for the source's oldest record in the copy, which has every record that compaction has left.
+    async fn compare_first_record(&self, partition: &TopicPartition) -> Result<Continuity> {
+        let mut copy = LogReader::open(self.writer.client(), partition).await?;
+        let mut source = LogReader::open(&self.source, partition).await?;
+        if copy.end <= source.start.max(copy.start) {
+            return Ok(Continuity::Continues);
+        }
+
+        source.seek(copy.start);
+        source.fill().await?;
+        let Some(original) = source.pop().filter(|entry| entry.offset < copy.end) else {
+            return Ok(Continuity::Broken(Failure::Unrecognizable { partition: partition.partition.get() }));
+        };
+
+        copy.seek(original.offset);
+        copy.fill().await?;
+        Ok(if copy.pop() == Some(original) { Continuity::Continues } else { Continuity::Broken(Failure::Recreated) })
     }
 }
 
@@ -166,8 +201,21 @@ fn judge_epoch(partition: &TopicPartition, copied: (LeaderEpoch, Offset), found:
     Continuity::Continues
 }
 
-/// Returns whether the source's batch at `offset` differs from the copied one in a way that compaction cannot explain.
-fn is_other_batch(found: &BatchHeader, offset: Offset, crc: u32) -> bool {
-    let may_be_compacted = found.base_offset > offset || is_thinned(found) || found.attributes.has_delete_horizon();
-    found.base_offset < offset || (found.crc != crc && !may_be_compacted)
+/// How the source's batch at an offset compares with the one that was copied from there.
+enum Likeness {
+    Same,
+    /// It differs, but compaction may have done that.
+    Compacted,
+    Other,
+}
+
+impl Likeness {
+    fn of(found: &BatchHeader, offset: Offset, crc: u32) -> Self {
+        if (found.base_offset, found.crc) == (offset, crc) {
+            return Self::Same;
+        }
+
+        let is_rewritten = found.base_offset == offset && (is_thinned(found) || found.attributes.has_delete_horizon());
+        if found.base_offset > offset || is_rewritten { Self::Compacted } else { Self::Other }
+    }
 }

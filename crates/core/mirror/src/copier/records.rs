@@ -16,8 +16,10 @@ use crate::client::{FetchLimits, Fetched, Metadata, Results, only};
 use crate::error::{Error, Result};
 use crate::state::Failure;
 
-/// How much a round fetches from all brokers together. It also bounds an append, which a leader checks in one step.
+/// How much a round fetches from all brokers together.
 const ROUND_BYTES: u64 = 8 << 20;
+/// The size of an append with several chunks. A leader checks it in one step, and a small node rejects a large request.
+const MAX_APPEND_BYTES: usize = 10 << 20;
 /// Nothing is fetched while this much waits for the destination.
 const MAX_QUEUED_BYTES: usize = 24 << 20;
 /// A smaller limit would often be below the size of a batch, and then only the first partition gets records.
@@ -33,14 +35,12 @@ impl Copier<'_> {
         let view = source.as_ref().unwrap_or(&no_source);
 
         let positions = self.fetch_positions(view);
-        let fronts = self.cursors.iter().filter(|(partition, _)| self.is_same_copy(partition));
-        let chunks = fronts.filter_map(|(partition, cursor)| Some((partition.clone(), cursor.queue.front()?.clone())));
-        let chunks = BTreeMap::from_iter(chunks);
+        let chunks = self.next_chunks();
 
         let sent_at = self.source.env.now().wall;
         let limits = self.fetch_limits(view, &positions);
         let fetch = self.source.fetch(view, &positions, limits, |partition| self.is_behind(partition));
-        let (fetched, appended) = join(fetch, self.journal.client().append(&self.copies, &chunks, None)).await;
+        let (fetched, appended) = join(fetch, self.writer.client().append(&self.copies, &chunks, None)).await;
         drop(chunks);
 
         let has_appended = self.on_appended(appended)?;
@@ -63,11 +63,20 @@ impl Copier<'_> {
             }
         }
 
-        for (partition, result) in self.journal.client().trim(&self.copies, &starts).await {
+        for (partition, result) in self.writer.client().trim(&self.copies, &starts).await {
             if self.note(Task::Trim(partition.clone()), result).is_some() {
                 self.cursor_mut(&partition).trimmed_to = starts[&partition];
             }
         }
+    }
+
+    /// Returns the chunks to append in this round. The partitions take turns, so one that keeps failing blocks no other.
+    fn next_chunks(&self) -> BTreeMap<TopicPartition, Chunk> {
+        let mut waiting = Vec::from_iter(self.cursors.iter().filter(|(partition, _)| self.is_same_copy(partition)));
+        waiting.sort_by_key(|(_, cursor)| cursor.sent_in);
+
+        let fronts = waiting.into_iter().filter_map(|(partition, cursor)| Some((partition, cursor.queue.front()?)));
+        fit_into_requests(fronts, &self.copies)
     }
 
     /// Returns where to fetch, with the partitions first that have waited longest.
@@ -132,6 +141,7 @@ impl Copier<'_> {
                 return Err(Error::blocked(format!("the destination has lost the end of {partition}")));
             }
 
+            self.cursor_mut(&partition).sent_in = self.round;
             if self.note(Task::Append(partition.clone()), result).is_some() {
                 let chunk = self.cursor_mut(&partition).queue.pop_front().expect("the first chunk was sent");
                 self.state.partition_mut(&partition).advance_to(chunk.offsets.end);
@@ -288,7 +298,7 @@ impl Copier<'_> {
         let next = self.cursors[partition].next;
         let mut open = Vec::new();
         if Offset::ZERO < next && next < gap_end {
-            let found = self.journal.client().open_transactions(&self.copies, std::slice::from_ref(partition)).await;
+            let found = self.writer.client().open_transactions(&self.copies, std::slice::from_ref(partition)).await;
             open = only(found)?.1;
         }
 
@@ -321,10 +331,49 @@ impl Copier<'_> {
     }
 }
 
+/// Takes the chunks in order, as far as they fit into one request per leader. A leader's first chunk always does.
+fn fit_into_requests<'a>(
+    chunks: impl Iterator<Item = (&'a TopicPartition, &'a Chunk)>,
+    copies: &Metadata,
+) -> BTreeMap<TopicPartition, Chunk> {
+    let mut taken = BTreeMap::new();
+    let mut bytes_by_leader = BTreeMap::new();
+    for (partition, chunk) in chunks {
+        let leader = copies.leader(partition).map(|leader| leader.node);
+        let request_bytes = bytes_by_leader.entry(leader).or_insert(0);
+
+        if *request_bytes == 0 || *request_bytes + chunk.batches.len() <= MAX_APPEND_BYTES {
+            *request_bytes += chunk.batches.len();
+            taken.insert(partition.clone(), chunk.clone());
+        }
+    }
+    taken
+}
+
 impl Cursor {
     fn push(&mut self, chunk: Chunk) {
         assert_eq!(chunk.offsets.start, self.next, "the chunks of a partition are contiguous");
         self.next = chunk.offsets.end;
         self.queue.push_back(chunk);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{NodeId, TopicId};
+
+    use super::*;
+    use crate::client::{Leader, Topic};
+
+    #[test]
+    fn what_has_queued_up_is_appended_in_requests_of_a_bounded_size() {
+        let leaders = [1, 1, 1, 1, 2].map(|node| Some(Leader { node: NodeId::new(node), epoch: None }));
+        let topic = Topic { id: TopicId::ZERO, is_internal: false, replication_factor: 1, leaders: leaders.into() };
+        let copies = Metadata { topics: BTreeMap::from([("orders".into(), topic)]), ..Metadata::default() };
+
+        let chunks = [6, 6, 3, 2, 20].map(|mib| Chunk { batches: vec![0; mib << 20].into(), ..Chunk::default() });
+        let taken = fit_into_requests(copies.all_partitions().iter().zip(&chunks), &copies);
+
+        assert_eq!(Vec::from_iter(taken.keys().map(|partition| partition.partition.get())), [0, 2, 4]);
     }
 }

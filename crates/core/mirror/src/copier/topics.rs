@@ -20,7 +20,7 @@ const MISSING_IN_SOURCE: &str = "the source does not list the topic, so it was d
 impl Copier<'_> {
     /// Reads the metadata of both sides, and creates what the destination lacks.
     pub(super) async fn follow_topics(&mut self) {
-        let (source, copies) = join(self.source.metadata(), self.journal.copies()).await;
+        let (source, copies) = join(self.source.metadata(), self.writer.copies()).await;
         let source = source.and_then(|source| self.state.check_source(&source).map(|()| source));
         self.source_view = None;
 
@@ -59,7 +59,7 @@ impl Copier<'_> {
         }
 
         self.create_topics(&source, missing).await;
-        for (name, result) in self.journal.client().create_partitions(&too_small).await {
+        for (name, result) in self.writer.client().create_partitions(&too_small).await {
             self.note(Task::Define(name), result);
             self.sync_soon();
         }
@@ -115,13 +115,13 @@ impl Copier<'_> {
                 Ok(described) => {
                     let configs = self.defaults.translate(&described, &self.state.settings).configs;
                     let partitions = source.topics[&name].leaders.len();
-                    topics.insert(name, new_topic(self.journal.name(), &self.state.settings, partitions, configs));
+                    topics.insert(name, new_topic(self.writer.name(), &self.state.settings, partitions, configs));
                 }
                 Err(error) => _ = self.note::<()>(Task::Define(name), Err(error)),
             }
         }
 
-        for (name, result) in self.journal.client().create_topics(&topics).await {
+        for (name, result) in self.writer.client().create_topics(&topics).await {
             // The topic may also be an earlier attempt, which the metadata will show soon.
             let is_taken = result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists));
             let result = if is_taken { Err(Error::blocked(NAME_IS_TAKEN)) } else { result };
@@ -161,7 +161,7 @@ impl Copier<'_> {
             wanted.insert(name, configs);
         }
 
-        let mut results = self.journal.client().alter_configs(&altered).await;
+        let mut results = self.writer.client().alter_configs(&altered).await;
         for (name, configs) in wanted {
             if self.note(Task::Configure(Arc::clone(&name)), results.remove(&name).unwrap_or(Ok(()))).is_some() {
                 self.state.topics.get_mut(&name).expect("an active topic has a state").configs = configs;

@@ -1,6 +1,5 @@
 //! `ottla mirror verify`: compares the copies with the source, record by record.
 
-mod log;
 mod survivors;
 
 use std::collections::BTreeMap;
@@ -10,13 +9,13 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::Offset;
 
-use self::log::{Entry, LogReader};
 use self::survivors::Survivors;
 use crate::client::{Client, all};
 use crate::environment::{Environment, Event};
 use crate::error::Result;
-use crate::journal::Reader;
+use crate::log::{Entry, LogReader};
 use crate::state::{Phase, State};
+use crate::state_topic::Reader;
 
 /// The number of partitions that are compared at a time. Each holds a response of both sides in memory.
 const CONCURRENT_PARTITIONS: usize = 4;

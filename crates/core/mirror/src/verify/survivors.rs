@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::TransactionResult;
 
-use super::log::{Entry, Kind};
+use crate::log::{Entry, Kind};
 
 /// The keys whose latest committed value only the copy has.
 #[derive(Debug, Default)]
@@ -83,5 +83,50 @@ impl Survivors {
         } else {
             self.by_key.remove(&key);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{ProducerEpoch, Timestamp};
+
+    use super::*;
+
+    const COMMIT: Kind = Kind::Control(Some(TransactionResult::Commit));
+    const ABORT: Kind = Kind::Control(Some(TransactionResult::Abort));
+    const EXTRA: bool = true;
+    const SHARED: bool = false;
+
+    /// Returns the first survivor of a log whose records all have the same key.
+    fn survivor(log: &[(bool, Kind, Option<&'static str>)]) -> Option<i64> {
+        let mut survivors = Survivors::default();
+        for (offset, (is_extra, kind, value)) in (0..).zip(log) {
+            let entry = Entry {
+                offset: Offset::new(offset),
+                timestamp: Timestamp::new(0),
+                key: Some("key".into()),
+                value: value.map(Into::into),
+                headers: Vec::new(),
+                producer: Some((ProducerId::new(1), ProducerEpoch::new(0))),
+                kind: *kind,
+            };
+            if *is_extra { survivors.on_extra(&entry) } else { survivors.on_shared(&entry) }
+        }
+        survivors.first(Offset::ZERO).map(Offset::get)
+    }
+
+    #[test]
+    fn an_extra_record_survives_unless_it_is_aborted_or_replaced() {
+        let old = (EXTRA, Kind::Plain, Some("old"));
+        let in_transaction = (EXTRA, Kind::Transactional, Some("old"));
+
+        assert_eq!(survivor(&[old]), Some(0));
+        assert_eq!(survivor(&[old, (SHARED, Kind::Plain, Some("new"))]), None);
+        assert_eq!(survivor(&[old, (EXTRA, Kind::Plain, None)]), None);
+        assert_eq!(survivor(&[old, (SHARED, Kind::Transactional, Some("new")), (SHARED, ABORT, None)]), Some(0));
+
+        assert_eq!(survivor(&[in_transaction, (EXTRA, ABORT, None)]), None);
+        assert_eq!(survivor(&[in_transaction, (SHARED, COMMIT, None)]), Some(0));
+        assert_eq!(survivor(&[in_transaction, (SHARED, Kind::Plain, Some("new")), (SHARED, COMMIT, None)]), None);
     }
 }

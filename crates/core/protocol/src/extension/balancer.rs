@@ -35,7 +35,6 @@ pub struct BalancerStatus {
     pub throttle_bytes_per_second: u64,
     /// `ottla.balancer.excluded.topics`.
     pub excluded_topics: Vec<String>,
-
     /// The registered brokers that are not up, with their conditions.
     #[serde(default)]
     pub conditions: Vec<(i32, BrokerCondition)>,

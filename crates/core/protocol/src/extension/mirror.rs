@@ -79,6 +79,8 @@ pub struct MirrorReport {
     pub topics: usize,
     /// The number of the source's offsets that the copy lacks, unless the end of a partition is unknown.
     pub lag_offsets: Option<u64>,
+    /// The number of offsets that the source has deleted before they were copied.
+    pub overtaken_offsets: u64,
     /// The number of things that keep the copy from becoming complete.
     pub problems: usize,
     /// The first of them, in words.

@@ -60,7 +60,6 @@ pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, Topi
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};
 pub use self::probe::Probe;
-
 pub use self::topics::{CreatedTopic, NewTopic};
 pub use self::transactions::{ProducerState, TransactionDescription, TransactionListing};
 pub use self::users::ScramUser;

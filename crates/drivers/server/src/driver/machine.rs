@@ -60,7 +60,7 @@ pub trait StateMachine: Send {
     }
 
     /// Lists at most `max` of the node's problems, starting with those of the quorum.
-    fn problems(&self, _max: usize) -> Vec<NodeProblem> {
+    fn problems(&self, _max: usize, _now: Mono) -> Vec<NodeProblem> {
         Vec::new()
     }
 
@@ -133,8 +133,8 @@ impl StateMachine for Node {
         Self::is_inactive_broker(self)
     }
 
-    fn problems(&self, max: usize) -> Vec<NodeProblem> {
-        Self::problems(self).take(max).collect()
+    fn problems(&self, max: usize, now: Mono) -> Vec<NodeProblem> {
+        Self::problems(self).chain(self.mirrors(now)).take(max).collect()
     }
 
     fn cluster_health(&self) -> Option<ClusterHealth> {

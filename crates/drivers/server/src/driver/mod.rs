@@ -346,7 +346,8 @@ impl Driver {
 
     /// Lists at most `max` of the node's problems, starting with those of the quorum.
     pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<NodeProblem> {
-        let mut problems = self.inspect(|core| core.machine.problems(max));
+        let now = self.now().mono;
+        let mut problems = self.inspect(|core| core.machine.problems(max, now));
         problems.extend(self.schema_budget().and_then(|report| report.into_problem(self.storage().memory_pool())));
         problems.truncate(max);
         problems

@@ -39,7 +39,6 @@ impl Controller {
             max_disk_percent: self.settings.max_disk_percent,
             throttle_bytes_per_second: self.settings.throttle_bytes_per_second,
             excluded_topics: self.settings.excluded_topics.clone(),
-
             conditions: Vec::new(),
             unconfirmed: Vec::new(),
             gone: Vec::new(),

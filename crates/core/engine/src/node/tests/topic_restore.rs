@@ -28,7 +28,7 @@ use super::driver::{TestNode, batch, values};
 use super::groups::{code, code_of, commit_of, committed, stable_single_member};
 use super::{bytes, fetch, partitions, produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
-use crate::config::topic::restore::RESTORE_ID;
+use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::interface::effect::Effect;
 use crate::metadata::tests::driver::{alter_config_request, config};
 use crate::metadata::topic_config;
@@ -38,6 +38,10 @@ const UNKNOWN: ErrorCode = ErrorCode::UnknownTopicOrPartition;
 
 /// Returns a node whose client is restoring the topic `orders`.
 fn node() -> TestNode {
+    node_with(RESTORE)
+}
+
+fn node_with(restore_id: &'static str) -> TestNode {
     let mut m = TestNode::with(&[
         ("offsets.topic.num.partitions", "1"),
         ("group.initial.rebalance.delay.ms", "0"),
@@ -45,8 +49,8 @@ fn node() -> TestNode {
         ("super.users", "User:ANONYMOUS"),
     ]);
     m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
-    m.client_id = RESTORE;
-    m.create_topic("orders", 1, &[(RESTORE_ID, RESTORE)]);
+    m.client_id = restore_id;
+    m.create_topic("orders", 1, &[(RESTORE_ID, restore_id)]);
     let log = m.log_id("orders", 0);
     m.disk.logs.get_mut(&log).unwrap().allows_gaps = true;
     m
@@ -158,6 +162,7 @@ fn batches_keep_their_offsets_and_are_appended_once() {
         assert_eq!(append(&mut m, 0, invalid), ErrorCode::InvalidRecord);
     }
     publish(&mut m);
+    m.client_id = "test";
     let response = m.call(12, fetch(0, 0, "orders", &[(0, 0)]));
     let offsets: Vec<_> = values(bytes(partitions(&response)[0])).into_iter().map(|(offset, _)| offset).collect();
     assert_eq!(offsets, [10, 11, 20, 21, 22, 23]);
@@ -261,4 +266,67 @@ fn only_brokers_write_the_list_of_remote_segments() {
     for client_id in [KAFKA_BROKER, "ottla-2"] {
         assert_eq!(write(&mut m, client_id), ErrorCode::None);
     }
+}
+
+const MIRROR: &str = "ottla-restore:mirror:shop";
+const MIRROR_STATE: &str = "__ottla_mirror_shop";
+
+/// Returns a node whose client is the process of generation 5 that mirrors the topic `orders`.
+fn mirroring_node() -> TestNode {
+    let mut m = node_with(MIRROR);
+    m.create_topic(MIRROR_STATE, 1, &[(RESTORE_ID, MIRROR)]);
+
+    assert_eq!(set_generation(&mut m, Some("5")), ErrorCode::None);
+    m.client_id = "ottla-restore:mirror:shop:5";
+    m
+}
+
+fn set_generation(m: &mut TestNode, value: Option<&str>) -> ErrorCode {
+    let request = alter_config_request(2, MIRROR_STATE, MIRROR_GENERATION, value);
+    code(m.call(1, request).responses[0].error_code)
+}
+
+#[test]
+fn a_higher_generation_fences_a_mirror_in_all_of_its_topics_for_good() {
+    let mut m = mirroring_node();
+    assert_eq!(append(&mut m, 0, batches_at(&[10])), ErrorCode::None);
+    assert_eq!(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code, 0);
+
+    assert_eq!(set_generation(&mut m, Some("6")), ErrorCode::None);
+    for earlier in [Some("5"), None] {
+        assert_eq!(set_generation(&mut m, earlier), ErrorCode::InvalidConfig);
+    }
+
+    for fenced in ["ottla-restore:mirror:shop:5", "ottla-restore:mirror:other", RESTORE, "test"] {
+        m.client_id = fenced;
+        assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+        assert_eq!(code(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code), UNKNOWN);
+    }
+}
+
+#[test]
+fn an_empty_append_waits_for_the_whole_log_and_returns_its_end() {
+    let mut m = mirroring_node();
+    m.hold(|job| matches!(job, Effect::Disk(DiskJob::Append(_))));
+    m.send(12, append_request(0, batches_at(&[5])));
+    let empty = m.send(12, append_request(0, Vec::new()));
+    assert!(m.take_response(empty).is_none());
+
+    m.release();
+    assert_eq!(produced(m.response(empty))[0].base_offset, 7);
+}
+
+#[test]
+fn a_mirror_is_one_problem_until_its_last_topic_is_published() {
+    let mut m = mirroring_node();
+    let problems = |m: &TestNode| Vec::from_iter(m.node.problems().chain(m.node.mirrors(m.now().mono)));
+    assert!(
+        matches!(&problems(&m)[..], [NodeProblem::Mirror(status)] if status.name() == "shop" && !status.is_stopped)
+    );
+
+    m.advance(60_000);
+    assert!(matches!(&problems(&m)[..], [NodeProblem::Mirror(status)] if status.is_stopped));
+
+    publish(&mut m);
+    assert_eq!(problems(&m), []);
 }

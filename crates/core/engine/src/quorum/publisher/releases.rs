@@ -43,8 +43,8 @@ pub fn check(level: i16) -> Result<(), String> {
     let step = if level < METADATA.min {
         format!(
             "Upgrade the cluster to Apache Kafka {oldest} or later, run kafka-features --bootstrap-server HOST:PORT \
-             upgrade --release-version {oldest}, and start Ottla again. Or copy the data with MirrorMaker 2 \
-             (docs/operate/migrate.md)"
+             upgrade --release-version {oldest}, and start Ottla again. Or copy the data with `ottla mirror` \
+             (docs/operate/mirror.md)"
         )
     } else if level > METADATA.max {
         format!(

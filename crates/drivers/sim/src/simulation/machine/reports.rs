@@ -120,7 +120,7 @@ impl ReportSource for Facts<'_> {
     }
 
     fn problems(&self) -> Vec<NodeProblem> {
-        let mut problems = Vec::from_iter(self.node.problems());
+        let mut problems = Vec::from_iter(self.node.problems().chain(self.node.mirrors(self.now)));
         problems.push(NodeProblem::LogDirFull(PROBLEM_CAUSE.into()));
 
         for name in self.partitions() {

@@ -35,7 +35,7 @@ pub(crate) struct Reader<'a> {
 }
 
 /// The right to write to a mirror, until another process takes over.
-pub(crate) struct Journal<'a> {
+pub(crate) struct Writer<'a> {
     /// Its client has this process's generation.
     pub(crate) reader: Reader<'a>,
     generation: i64,
@@ -120,7 +120,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-impl<'a> Journal<'a> {
+impl<'a> Writer<'a> {
     /// Returns a generation with which a process can fence the current one.
     pub(crate) async fn next_generation(reader: &Reader<'_>) -> Result<i64> {
         let current = reader.client.retry(async || reader.generation().await).await?;
@@ -150,17 +150,17 @@ impl<'a> Journal<'a> {
             result => result?,
         }
 
-        let mut journal = Self { reader, generation, metadata: Metadata::default(), end: None };
+        let mut writer = Self { reader, generation, metadata: Metadata::default(), end: None };
         let load = async || {
-            let Reader { client, partition, .. } = &journal.reader;
-            let metadata = journal.reader.own_metadata().await?;
+            let Reader { client, partition, .. } = &writer.reader;
+            let metadata = writer.reader.own_metadata().await?;
             let end = only(client.settled_ends(&metadata, std::slice::from_ref(partition)).await)?;
-            Ok((end, journal.reader.state_before(&metadata, end).await?))
+            Ok((end, writer.reader.state_before(&metadata, end).await?))
         };
 
-        let (end, state) = journal.retry(load).await?;
-        journal.end = Some(end);
-        Ok((journal, state))
+        let (end, state) = writer.retry(load).await?;
+        writer.end = Some(end);
+        Ok((writer, state))
     }
 
     /// Returns the client that writes to the mirror's topics.

@@ -17,32 +17,32 @@ const LIMITS: FetchLimits = FetchLimits { max_bytes: 1 << 20, partition_max_byte
 
 /// Everything about a record that a consumer can observe, except the leader epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub(super) offset: Offset,
-    pub(super) timestamp: Timestamp,
-    pub(super) key: Option<Bytes>,
-    pub(super) value: Option<Bytes>,
-    pub(super) headers: Vec<(Bytes, Option<Bytes>)>,
+pub(crate) struct Entry {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp: Timestamp,
+    pub(crate) key: Option<Bytes>,
+    pub(crate) value: Option<Bytes>,
+    pub(crate) headers: Vec<(Bytes, Option<Bytes>)>,
     /// As the copy has it.
-    pub(super) producer: Option<(ProducerId, ProducerEpoch)>,
-    pub(super) kind: Kind,
+    pub(crate) producer: Option<(ProducerId, ProducerEpoch)>,
+    pub(crate) kind: Kind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Plain,
     Transactional,
     /// A transaction marker, or a control record of another type.
     Control(Option<TransactionResult>),
 }
 
-pub(super) struct LogReader<'a> {
+pub(crate) struct LogReader<'a> {
     client: &'a Client<'a>,
     partition: TopicPartition,
     metadata: Metadata,
     /// The log start offset as last seen, and the end up to which the log is read.
-    pub(super) start: Offset,
-    pub(super) end: Offset,
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
     /// The offset after the batches in `entries`.
     next: Offset,
     /// The fetched batches that are not decoded yet.
@@ -51,7 +51,7 @@ pub(super) struct LogReader<'a> {
 }
 
 impl<'a> LogReader<'a> {
-    pub(super) async fn open(client: &'a Client<'a>, partition: &TopicPartition) -> Result<Self> {
+    pub(crate) async fn open(client: &'a Client<'a>, partition: &TopicPartition) -> Result<Self> {
         let mut reader = Self {
             client,
             partition: partition.clone(),
@@ -67,7 +67,7 @@ impl<'a> LogReader<'a> {
     }
 
     /// Extends the reader to the current end of the log.
-    pub(super) async fn refresh(&mut self) -> Result<()> {
+    pub(crate) async fn refresh(&mut self) -> Result<()> {
         let client = self.client;
         let read = async || {
             self.locate().await?;
@@ -78,7 +78,7 @@ impl<'a> LogReader<'a> {
     }
 
     /// Reads until there is an entry, or the log ends.
-    pub(super) async fn fill(&mut self) -> Result<()> {
+    pub(crate) async fn fill(&mut self) -> Result<()> {
         let client = self.client;
         while self.entries.is_empty() && self.next < self.end {
             if !self.decode_batch()? {
@@ -88,16 +88,21 @@ impl<'a> LogReader<'a> {
         Ok(())
     }
 
-    pub(super) fn peek(&self) -> Option<&Entry> {
+    /// Makes a reader that has not read anything start at `offset`, or at the start of the log if that is later.
+    pub(crate) fn seek(&mut self, offset: Offset) {
+        self.next = self.next.max(offset);
+    }
+
+    pub(crate) fn peek(&self) -> Option<&Entry> {
         self.entries.front()
     }
 
-    pub(super) fn pop(&mut self) -> Option<Entry> {
+    pub(crate) fn pop(&mut self) -> Option<Entry> {
         self.entries.pop_front()
     }
 
     /// Drops the entries before `offset`. Returns whether there were any.
-    pub(super) fn skip_to(&mut self, offset: Offset) -> bool {
+    pub(crate) fn skip_to(&mut self, offset: Offset) -> bool {
         let count = self.entries.partition_point(|entry| entry.offset < offset);
         self.entries.drain(..count);
         count > 0

@@ -1,0 +1,113 @@
+//! `ottla mirror` between two Ottla clusters. The simulator has the faults, and the conformance tests Apache Kafka.
+
+use serde_json::{Value, json};
+
+use crate::harness::Outcome;
+use crate::testkit::{Cluster, TempDir, exit, wait_until};
+
+const CHECK_FAILED: i32 = 10;
+
+struct Move {
+    source: Cluster,
+    destination: Cluster,
+    dir: TempDir,
+}
+
+impl Move {
+    /// The source has the topic `orders`, of which the group `billing` has read 20 of 30 records.
+    fn to(destination: Cluster) -> Self {
+        let source = Cluster::own(1);
+        run(&source, "topic create orders -p 1 -c retention.ms=77000000").success();
+        source.await_topic("orders");
+        source.ottla_with_input(&["produce", "orders"], "old\n".repeat(20)).success();
+        run(&source, "consume orders --group billing --from @earliest --exit-at-end").success();
+        source.ottla_with_input(&["produce", "orders"], "new\n".repeat(10)).success();
+        Self { source, destination, dir: TempDir::new("mirror") }
+    }
+
+    /// Returns the arguments of a command that reads the source.
+    fn line(&self, command: &str) -> String {
+        format!(
+            "mirror {command} --source {} --source-registry {}",
+            self.source.bootstrap(),
+            self.source.registry().unwrap()
+        )
+    }
+
+    fn mirror(&self, command: &str) -> Outcome {
+        run(&self.destination, &self.line(command))
+    }
+
+    fn await_copy(&self) {
+        wait_until(|| {
+            let status = run(&self.destination, "mirror status shop -o json");
+            status.code == exit::SUCCESS && status.json()["items"][0]["lag"] == 0
+        });
+    }
+
+    fn register(&self, cluster: &Cluster, subject: &str, fields: &[&str]) -> Value {
+        let fields = Vec::from_iter(fields.iter().map(|name| json!({ "name": name, "type": "int", "default": 0 })));
+        let file = self.dir.join("schema.avsc");
+        std::fs::write(&file, json!({ "type": "record", "name": "Order", "fields": fields }).to_string()).unwrap();
+        run(cluster, &format!("schema register --subject {subject} {file} -o json")).json()["items"][0]["id"].take()
+    }
+}
+
+fn run(cluster: &Cluster, line: &str) -> Outcome {
+    cluster.ottla(&Vec::from_iter(line.split(' ')))
+}
+
+/// A soft-deleted schema must stay deleted (redpanda#31049), and a source needs no authorizer (KAFKA-14781).
+#[test]
+fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() {
+    let it = Move::to(Cluster::own(1));
+    let ids = [&["a"][..], &["a", "b"]].map(|fields| it.register(&it.source, "orders-value", fields));
+    run(&it.source, "schema delete orders-value:1 --yes").success();
+
+    let process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
+    it.await_copy();
+    run(&it.destination, "topic describe orders").failure(exit::NOT_FOUND);
+    it.mirror("verify shop").success();
+    assert!(run(&it.destination, "cluster health").success().contains("running_mirrors"));
+
+    it.mirror("promote shop --settle 100ms").success();
+    process.wait().success();
+
+    assert_eq!(
+        run(&it.destination, "consume orders --group billing --exit-at-end").success().matches("new").count(),
+        10
+    );
+    assert!(run(&it.destination, "config get --topic orders retention.ms -o json").success().contains("77000000"));
+    run(&it.destination, "schema get orders-value:1").failure(exit::NOT_FOUND);
+    assert_eq!(it.register(&it.destination, "orders-value", &["a", "b"]), ids[1]);
+    assert!(!ids.contains(&it.register(&it.destination, "orders-value", &["a", "b", "c"])));
+
+    run(&it.destination, "mirror delete shop --yes").success();
+    run(&it.destination, "topic describe orders").success();
+}
+
+#[test]
+fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
+    let it = Move::to(Cluster::own(1));
+    it.register(&it.source, "orders-value", &["a"]);
+    it.register(&it.destination, "other-value", &["z"]);
+    run(&it.destination, "topic create orders").success();
+    it.destination.await_topic("orders");
+
+    let error = it.mirror("run shop --topic orders --topic missing").failure(CHECK_FAILED);
+    for reason in ["has a topic with this name", "other schemas as id 1", "no topic missing"] {
+        assert!(error.contains(reason), "{error}");
+    }
+    run(&it.destination, "mirror status shop").failure(exit::NOT_FOUND);
+}
+
+#[test]
+fn a_drain_moves_the_hidden_topics() {
+    let it = Move::to(Cluster::own(3));
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --replication-factor 2").split(' ')));
+    it.await_copy();
+
+    // Two of the three brokers have a replica.
+    let plans = [1, 2, 3].map(|broker| run(&it.destination, &format!("broker drain {broker} --dry-run")).success());
+    assert_eq!(plans.iter().filter(|plan| plan.contains("orders")).count(), 2, "{plans:?}");
+}
