@@ -21,6 +21,7 @@ jobs:
         include:
           - xtask: simulation
           - xtask: disasters
+          - xtask: mirrors
           - xtask: model
           - xtask: conformance
             prefix: .ci/as-root

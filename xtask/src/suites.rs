@@ -70,12 +70,14 @@ pub(crate) const SOAK: Suite = Suite {
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 11,000 in clusters", soak_simulation).needs(&[CC]),
         Step::new("disasters", "5,000 new seeds in which clusters are lost and restored", disasters).needs(&[CC]),
+        Step::new("mirrors", "2,000 new seeds in which a mirror moves topics between clusters", mirrors).needs(&[CC]),
         Step::new("model", "the model of replication and recovery, with larger bounds", model).needs(&[CC]),
         Step::pytest("conformance", "all cases on three nodes, then 1,000 faults").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "all of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("damage", "each kind of file of three nodes, damaged in each way").needs(&[CC, PYTHON]),
         Step::pytest("upgrade", "a rolling upgrade and rollback under load").needs(LOAD_TOOLS),
-        Step::pytest("migration", "the migration guide under load, from each Apache Kafka release").needs(JAVA_TOOLS),
+        Step::pytest("migration", "the guides to the takeover and the mirror, under load from Apache Kafka")
+            .needs(&[CC, JAVA, MAVEN, OPENSSL, PYTHON]),
         Step::pytest("tiering", "tiered storage with Apache Kafka and object stores, restores, and their guides")
             .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
         Step::pytest("endurance", "an hour of mixed load with faults, checked for leaks").needs(LOAD_TOOLS),

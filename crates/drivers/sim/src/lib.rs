@@ -22,7 +22,7 @@ pub mod simulation;
 #[cfg(test)]
 mod tests;
 
-pub use simulation::{Disaster, Feature, Features, InjectedBug, Plan, Report, Simulation};
+pub use simulation::{Disaster, Feature, Features, InjectedBug, Mirroring, Plan, Report, Simulation};
 
 /// Returns the coverage marks of the simulated code. They count the hits of all simulations in this process.
 pub fn coverage_marks() -> impl Iterator<Item = &'static ottla_protocol::coverage::Mark> {

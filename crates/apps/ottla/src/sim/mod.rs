@@ -54,6 +54,10 @@ enum SimCommand {
         /// Without FILE: simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["file", "replicas", "transactions", "share_group", "tiering", "history"])]
         disasters: bool,
+        /// Without FILE: simulate `ottla mirror` between two clusters.
+        #[arg(long, conflicts_with_all = ["file", "replicas", "transactions", "share_group", "tiering", "history"])]
+        #[arg(conflicts_with_all = ["disasters", "with"])]
+        mirrors: bool,
         /// Print every event as one JSON object per line; other output goes to standard error.
         #[arg(long)]
         events: bool,
@@ -109,6 +113,10 @@ enum SimCommand {
         /// Simulate clusters that are lost and restored from their backups.
         #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
         disasters: bool,
+        /// Simulate `ottla mirror` between two clusters.
+        #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
+        #[arg(conflicts_with_all = ["disasters", "with"])]
+        mirrors: bool,
         /// Report the coverage marks, and fail if one is never reached; needs thousands of seeds with --replicas 3.
         #[arg(long)]
         coverage: bool,
@@ -147,6 +155,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
             self_healing,
             with,
             disasters,
+            mirrors,
             events,
             history,
             ..
@@ -159,6 +168,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                 self_healing: *self_healing,
                 with,
                 disasters: *disasters,
+                mirrors: *mirrors,
             };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
         }
@@ -174,6 +184,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
             self_healing,
             with,
             disasters,
+            mirrors,
             coverage,
             jobs,
         } => {
@@ -188,6 +199,7 @@ fn execute(command: &SimCommand) -> Result<bool> {
                     self_healing: *self_healing,
                     with,
                     disasters: *disasters,
+                    mirrors: *mirrors,
                 },
                 *jobs,
             )?;

@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context as _, Result, bail};
 use ottla_protocol::coverage::Mark;
 use ottla_sim::history::{Exemptions, Tally};
-use ottla_sim::{Disaster, Feature, Features, Plan, Report, Simulation};
+use ottla_sim::{Disaster, Feature, Features, Mirroring, Plan, Report, Simulation};
 
 /// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]
@@ -20,6 +20,7 @@ pub(super) struct PlanOptions<'a> {
     pub(super) self_healing: bool,
     pub(super) with: &'a [Feature],
     pub(super) disasters: bool,
+    pub(super) mirrors: bool,
 }
 
 impl PlanOptions<'_> {
@@ -27,12 +28,21 @@ impl PlanOptions<'_> {
         if self.disasters {
             return Disaster::new(seed, keeps_events).run();
         }
+        if self.mirrors {
+            return Mirroring::new(seed, keeps_events).run();
+        }
         Simulation::new(seed, Plan { keeps_events, ..Plan::new(seed, &self.features(seed)) }).run()
     }
 
     /// Describes how much the simulations have done.
     fn describe_work(self, operations: u64, restores: u64) -> String {
-        if self.disasters { format!("{restores} restores") } else { format!("{operations} operations") }
+        if self.disasters {
+            format!("{restores} restores")
+        } else if self.mirrors {
+            format!("{restores} replaced copies")
+        } else {
+            format!("{operations} operations")
+        }
     }
 
     fn features(self, seed: u64) -> Features {
@@ -66,7 +76,7 @@ impl PlanOptions<'_> {
 
 pub(super) fn run_seed(seed: u64, options: PlanOptions<'_>, events: bool, history: bool) -> Result<bool> {
     options.check()?;
-    if !options.disasters {
+    if !options.disasters && !options.mirrors {
         writeln!(io::stderr(), "seed {seed}: features: {}", options.features(seed))?;
     }
 
@@ -158,6 +168,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions<'_>, jobs: Optio
             (options.tiering, " --tiering"),
             (options.self_healing, " --self-healing"),
             (options.disasters, " --disasters"),
+            (options.mirrors, " --mirrors"),
         ];
 
         let mut flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();

@@ -40,6 +40,7 @@ mod machine;
 mod manual;
 mod memory_flood;
 mod metadata;
+mod mirror;
 mod network;
 mod observation;
 mod operator;
@@ -96,6 +97,7 @@ use self::link_faults::LinkFaults;
 use self::machine::Machine;
 pub use self::manual::ManualSimulation;
 use self::metadata::MetadataTracker;
+pub use self::mirror::Mirroring;
 use self::network::Network;
 pub use self::observation::Observation;
 use self::pauses::Pauses;
@@ -196,7 +198,8 @@ pub struct Report {
     pub events: Vec<String>,
     /// The number of machine crashes.
     pub crashes: u32,
-    /// The number of clusters that were restored and started, which only a [`Disaster`] does.
+    /// The number of clusters that were restored and started, which only a [`Disaster`] does. In a [`Mirroring`], the
+    /// number of copies that have failed and were made again.
     pub restores: u32,
     /// The simulated duration, in µs.
     pub elapsed_us: u64,

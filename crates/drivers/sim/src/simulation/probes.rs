@@ -74,6 +74,8 @@ pub(super) enum Purpose {
     Liveness { index: usize },
     /// A disaster or a test takes the response from [`Probes::responses`].
     Script,
+    /// A mirror's simulation takes the response with this number from [`Probes::replies`].
+    Call(u64),
 }
 
 /// The probes that have no response yet.
@@ -82,6 +84,7 @@ pub(super) struct Probes {
     pending: OrdMap<ConnectionId, (usize, Purpose)>,
     pub(super) sent: u64,
     pub(super) responses: Vec<ResponseBody>,
+    pub(super) replies: Vec<(u64, ResponseBody)>,
     /// The client id of the next probe only.
     pub(super) client_id: Option<String>,
     /// The machines whose node is known to have applied the ACLs.
@@ -133,6 +136,7 @@ impl Simulation {
             (Purpose::BrokerTask, Some(body)) => self.on_broker_task_response(body),
             (Purpose::Liveness { index }, Some(body)) => self.on_liveness_response(index, body),
             (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
+            (Purpose::Call(number), Some(body)) => self.probes.replies.push((number, body.clone())),
         }
 
         true

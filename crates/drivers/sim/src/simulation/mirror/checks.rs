@@ -1,0 +1,243 @@
+//! Compares the logs on the disks of both clusters.
+
+use std::ops::Range;
+
+use ottla_client_core::Target;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_engine::metadata::OFFSETS_TOPIC;
+use ottla_mirror::Failure;
+use ottla_protocol::log::{LogId, PendingBatch};
+use ottla_protocol::messages::{FindCoordinatorRequest, OffsetFetchRequest};
+use ottla_protocol::records::{BatchView, TransactionResult, batches};
+
+use super::transport::{DESTINATION, Route, SOURCE};
+use super::workload::{COMPACTED, GROUP, INPUT, MAX_PARTITIONS, OUTPUT, TOPICS, TRIMMED};
+use super::{Checked, Mirroring, SECOND_US};
+
+/// The bit that a copy's producer ids have.
+const FOREIGN_PRODUCER: i64 = 1 << 62;
+
+/// A record or a marker, without its offset.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    key: Option<Vec<u8>>,
+    value: Option<Vec<u8>>,
+    headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
+    timestamp: i64,
+    /// The producer of a transaction.
+    producer: Option<i64>,
+    /// Whether a marker commits.
+    marker: Option<bool>,
+}
+
+/// A partition as its leader has it.
+#[derive(Debug, Clone)]
+struct Log {
+    offsets: Range<i64>,
+    entries: OrdMap<i64, Entry>,
+}
+
+/// Everything that the source has ever committed, by topic name, partition and offset.
+#[derive(Debug, Default)]
+pub(super) struct Written(OrdSet<(String, i32, i64, Entry)>);
+
+/// What the operator has done, as far as it excuses anything.
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    pub(super) recreated: OrdSet<&'static str>,
+    /// Whether a cluster has lost records that it had committed.
+    pub(super) has_lost_records: [bool; 2],
+    pub(super) has_short_tombstones: bool,
+    pub(super) replaced_copies: u32,
+}
+
+impl Written {
+    pub(super) fn add(&mut self, topic: Option<&str>, log: LogId, batch: &PendingBatch) {
+        let Some(topic) = topic.filter(|topic| TOPICS.contains(topic)) else { return };
+
+        // A leader does not write the base offset into the producer's bytes.
+        let view = BatchView::parse(&batch.bytes).expect("a committed batch is valid");
+        let shift = batch.base_offset.get() - view.header().base_offset.get();
+        for (offset, entry) in decode(&view) {
+            self.0.insert((topic.to_owned(), log.partition.get(), offset + shift, entry));
+        }
+    }
+}
+
+impl Log {
+    /// Returns the records that `read_committed` delivers, or `None` if a transaction is open.
+    fn committed(&self) -> Option<OrdMap<i64, &Entry>> {
+        let mut committed = OrdMap::new();
+        let mut open = OrdMap::<i64, Vec<_>>::new();
+        for (offset, entry) in &self.entries {
+            match (entry.producer, entry.marker) {
+                (Some(producer), Some(true)) => committed.extend(open.remove(&producer).unwrap_or_default()),
+                (Some(producer), Some(false)) => _ = open.remove(&producer),
+                (Some(producer), None) => open.entry(producer).or_default().push((*offset, entry)),
+                (None, _) => _ = committed.insert(*offset, entry),
+            }
+        }
+        open.is_empty().then_some(committed)
+    }
+
+    /// Returns the latest committed value of each key that has one.
+    fn table(&self) -> Option<OrdMap<Option<&[u8]>, &[u8]>> {
+        let mut table = OrdMap::new();
+        for entry in self.committed()?.into_values() {
+            match &entry.value {
+                Some(value) => table.insert(entry.key.as_deref(), &value[..]),
+                None => table.remove(&entry.key.as_deref()),
+            };
+        }
+        Some(table)
+    }
+}
+
+impl Mirroring {
+    /// After a planned promotion, an application must see no difference.
+    pub(super) fn check_equality(&mut self) -> Checked {
+        for (topic, index) in all_partitions() {
+            let difference = match (self.read_log(SOURCE, topic, index), self.read_log(DESTINATION, topic, index)) {
+                (None, None) => None,
+                (Some(source), Some(copy)) => find_difference(&source, &copy, topic == COMPACTED),
+                (Some(_), None) | (None, Some(_)) => Some("only one side has it".to_owned()),
+            };
+            if let Some(difference) = difference {
+                return Err(self.testbed.anomaly("wrong-copy", format_args!("{topic}-{index}: {difference}")));
+            }
+        }
+
+        let input_end = self.read_log(SOURCE, INPUT, 0).map_or(0, |log| log.offsets.end);
+        let original = self.read_commit(SOURCE)?.map(|(offset, output_end)| (offset.min(input_end), output_end));
+        let copied = self.read_commit(DESTINATION)?;
+
+        // A source that loses its end, or the topic, can lose the group's offset too. The copy then keeps it.
+        let may_be_deleted = self.facts.has_lost_records[SOURCE] && original.is_none();
+        if original != copied && !may_be_deleted {
+            return Err(self.testbed.anomaly("wrong-copy", format_args!("the commit is {copied:?}, not {original:?}")));
+        }
+        Ok(())
+    }
+
+    /// After a forced promotion, the copies may lack their ends, but must be usable.
+    pub(super) fn check_failover(&mut self) -> Checked {
+        for (topic, index) in all_partitions() {
+            let Some(copy) = self.read_log(DESTINATION, topic, index) else { continue };
+            let is_invented = |(offset, entry): &(&i64, &Entry)| {
+                entry.marker != Some(false)
+                    && !self.testbed.written.0.contains(&(topic.into(), index, **offset, (*entry).clone()))
+            };
+
+            let problem = match copy.entries.iter().find(is_invented) {
+                Some((offset, _)) => format!("the source has never had the record at offset {offset}"),
+                None if copy.committed().is_none() => "a transaction is open".to_owned(),
+                None => continue,
+            };
+            return Err(self.testbed.anomaly("wrong-copy", format_args!("{topic}-{index}: {problem}")));
+        }
+
+        let Some((offset, output_end)) = self.read_commit(DESTINATION)? else { return Ok(()) };
+        let end_of = |topic| self.read_log(DESTINATION, topic, 0).map_or(0, |log| log.offsets.end);
+        let has_same_output = !self.facts.has_lost_records[SOURCE] && self.facts.replaced_copies == 0;
+        if offset > end_of(INPUT) || (has_same_output && output_end > end_of(OUTPUT)) {
+            let detail = format!(
+                "the commit {offset} needs {output_end} offsets of output; the ends are {} and {}",
+                end_of(INPUT),
+                end_of(OUTPUT)
+            );
+            return Err(self.testbed.anomaly("commit-ahead", detail));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_failure(&self, topic: &str, failure: &Failure) -> Checked {
+        let has_changed = self.facts.recreated.contains(topic) || self.facts.has_lost_records[SOURCE];
+        let is_excused = match failure {
+            Failure::Recreated | Failure::Truncated { .. } | Failure::Overlap { .. } => has_changed,
+            Failure::OvertakenByCompaction { .. } => topic == COMPACTED && self.facts.has_short_tombstones,
+            Failure::Unrecognizable { .. } => has_changed || (topic == COMPACTED && self.testbed.hides_topic_ids),
+            Failure::OpenTransactions { .. } => topic == TRIMMED,
+            Failure::UnknownOrigin { .. } => self.facts.has_lost_records[DESTINATION],
+            Failure::OldFormat { .. } => false,
+        };
+        if is_excused { Ok(()) } else { Err(self.testbed.anomaly("false-alarm", format_args!("{topic}: {failure}"))) }
+    }
+
+    pub(super) fn has_open_transaction(&self, cluster: usize) -> bool {
+        all_partitions()
+            .filter_map(|(topic, index)| self.read_log(cluster, topic, index))
+            .any(|log| log.committed().is_none())
+    }
+
+    fn read_log(&self, cluster: usize, topic: &str, index: i32) -> Option<Log> {
+        let log = self.testbed.find_log(cluster, topic, index)?;
+        let cluster = &self.testbed.clusters[cluster];
+        let leader = &cluster.machines[cluster.leader_of(log.topic_id, index)?];
+
+        let offsets = leader.start_of(log)?.get()..leader.end_of(log)?.get();
+        let bytes = leader.dump(log.topic_id, index);
+        let entries = batches(&bytes).flat_map(|batch| decode(&batch.expect("a log has valid batches")));
+        Some(Log { entries: entries.filter(|(offset, _)| offsets.contains(offset)).collect(), offsets })
+    }
+
+    /// Returns the group's offset, and the end of the output that it had written by then.
+    fn read_commit(&mut self, cluster: usize) -> Checked<Option<(i64, i64)>> {
+        for _ in 0..30 {
+            let response = self.testbed.execute(10 * SECOND_US, async move |transport| {
+                let find = FindCoordinatorRequest { key: GROUP.into(), ..Default::default() };
+                transport.request(cluster, Route::Client(Target::Any), 3, find).await?;
+                let request = OffsetFetchRequest { group_id: GROUP.into(), topics: None, ..Default::default() };
+                transport.request(cluster, Route::Leader(OFFSETS_TOPIC, 0), 7, request).await
+            })?;
+
+            let Some(mut response) = response.flatten().filter(|response| response.error_code == 0) else {
+                self.testbed.run_for(SECOND_US)?;
+                continue;
+            };
+            let commit = response.topics.pop().and_then(|mut topic| topic.partitions.pop());
+            return Ok(commit.and_then(|commit| Some((commit.committed_offset, commit.metadata?.parse().ok()?))));
+        }
+        Err(self.testbed.anomaly("no-recovery", "the group has no coordinator"))
+    }
+}
+
+fn all_partitions() -> impl Iterator<Item = (&'static str, i32)> {
+    TOPICS.into_iter().flat_map(|topic| (0..MAX_PARTITIONS).map(move |index| (topic, index)))
+}
+
+fn find_difference(source: &Log, copy: &Log, is_compacted: bool) -> Option<String> {
+    if source.offsets != copy.offsets {
+        return Some(format!("the offsets are {:?} instead of {:?}", copy.offsets, source.offsets));
+    }
+
+    // Both sides compact by now, each at its own pace.
+    if is_compacted {
+        let is_unequal =
+            |(offset, entry): (&i64, &Entry)| copy.entries.get(offset).is_some_and(|copied| copied != entry);
+        let differs = source.entries.iter().any(is_unequal) || source.table() != copy.table();
+        return differs.then(|| format!("the keys are {:?} instead of {:?}", copy.table(), source.table()));
+    }
+
+    let offset = source.offsets.clone().find(|offset| source.entries.get(offset) != copy.entries.get(offset))?;
+    Some(format!("offset {offset} has {:?} instead of {:?}", copy.entries.get(&offset), source.entries.get(&offset)))
+}
+
+fn decode(batch: &BatchView<'_>) -> Vec<(i64, Entry)> {
+    let header = batch.header();
+    let producer = header.producer_id.filter(|_| header.attributes.is_transactional());
+    let records =
+        batch.records().expect("the workload does not compress").map(|record| record.expect("a log has valid records"));
+
+    let entries = records.map(|record| {
+        let entry = Entry {
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: record.headers().map(|header| (header.key.to_vec(), header.value.map(<[u8]>::to_vec))).collect(),
+            timestamp: record.timestamp.get(),
+            producer: producer.map(|id| id.get() & !FOREIGN_PRODUCER),
+            marker: batch.transaction_result().map(|result| result == TransactionResult::Commit),
+        };
+        (record.offset.get(), entry)
+    });
+    entries.collect()
+}

@@ -1,0 +1,335 @@
+//! Runs the two clusters and the tasks on one clock, and injects the faults.
+
+use std::cell::RefCell;
+use std::fmt;
+use std::pin::Pin;
+use std::rc::Rc;
+
+use futures_util::FutureExt as _;
+use futures_util::future::LocalBoxFuture;
+use ottla_client_core::Target;
+use ottla_collections::OrdMap;
+use ottla_engine::api::ListenerType;
+use ottla_engine::config::Properties;
+use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::ResponseBody;
+
+use super::super::executor::poll_until_idle;
+use super::super::machine::ADMIN;
+use super::super::probes::Purpose;
+use super::super::queue::Queue;
+use super::super::{Anomaly, Plan, ScheduledEvent, Simulation};
+use super::checks::Written;
+use super::transport::{Call, Reply, Route, SOURCE, Transport};
+use super::{Checked, SECOND_US};
+use crate::random::Random;
+
+/// The mean time between two faults of nodes, in µs.
+const FAULT_INTERVAL_US: u64 = 2 * SECOND_US;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct TaskId(u64);
+
+enum Scheduled {
+    Request(Call),
+    Reply(Reply, Option<Box<ResponseBody>>),
+    Fault,
+}
+
+/// A request that a node is working on.
+struct InFlight {
+    cluster: usize,
+    machine: usize,
+    crashes: u32,
+    reply: Reply,
+}
+
+pub(super) struct Testbed {
+    random: Random,
+    pub(super) clusters: [Simulation; 2],
+    pub(super) transport: Rc<Transport>,
+    tasks: OrdMap<TaskId, LocalBoxFuture<'static, ()>>,
+    queue: Queue<Scheduled>,
+    in_flight: OrdMap<u64, InFlight>,
+    next_id: u64,
+    pub(super) has_faults: bool,
+    /// Whether the source looks like a Kafka before 2.8.
+    pub(super) hides_topic_ids: bool,
+    pub(super) is_source_lost: bool,
+    pub(super) written: Written,
+    keeps_events: bool,
+    pub(super) events: Vec<String>,
+}
+
+impl Testbed {
+    pub(super) fn new(seed: u64, keeps_events: bool) -> Self {
+        let mut random = Random::stream(seed, "testbed");
+        let mut queue = Queue::default();
+        queue.push(FAULT_INTERVAL_US, Scheduled::Fault);
+
+        Self {
+            clusters: [new_cluster(&mut random, keeps_events), new_cluster(&mut random, keeps_events)],
+            transport: Rc::new(Transport::new(Random::stream(seed, "tasks"))),
+            tasks: OrdMap::new(),
+            queue,
+            in_flight: OrdMap::new(),
+            next_id: 0,
+            has_faults: false,
+            hides_topic_ids: random.chance(1, 4),
+            is_source_lost: false,
+            written: Written::default(),
+            keeps_events,
+            events: Vec::new(),
+            random,
+        }
+    }
+
+    pub(super) fn now(&self) -> u64 {
+        self.transport.now.get()
+    }
+
+    pub(super) fn spawn<F: Future<Output = ()> + 'static>(&mut self, task: impl FnOnce(Rc<Transport>) -> F) -> TaskId {
+        self.next_id += 1;
+        self.tasks.insert(TaskId(self.next_id), task(Rc::clone(&self.transport)).boxed_local());
+        self.poll_tasks();
+        TaskId(self.next_id)
+    }
+
+    /// Ends a task at once. The requests that it has sent still arrive.
+    pub(super) fn kill(&mut self, task: TaskId) {
+        self.tasks.remove(&task);
+    }
+
+    pub(super) fn is_running(&self, task: TaskId) -> bool {
+        self.tasks.contains_key(&task)
+    }
+
+    /// Runs a command while everything else continues. Returns `None` if it is killed after `max_us`.
+    pub(super) fn execute<T: 'static>(
+        &mut self,
+        max_us: u64,
+        command: impl AsyncFnOnce(&Transport) -> T + 'static,
+    ) -> Checked<Option<T>> {
+        let result = Rc::new(RefCell::new(None));
+        let slot = Rc::clone(&result);
+        let task = self.spawn(async move |transport| _ = slot.replace(Some(command(&transport).await)));
+
+        let deadline = self.now() + max_us;
+        while self.is_running(task) && self.now() < deadline {
+            self.step(deadline)?;
+        }
+
+        self.kill(task);
+        Ok(result.take())
+    }
+
+    pub(super) fn run_for(&mut self, us: u64) -> Checked {
+        let until = self.now() + us;
+        while self.now() < until {
+            self.step(until)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the faults, and waits until every node serves.
+    pub(super) fn calm(&mut self) -> Checked {
+        self.has_faults = false;
+        for cluster in &mut self.clusters {
+            cluster.network_faults.heal();
+            (0..cluster.machines.len()).for_each(|machine| cluster.resume(machine));
+        }
+
+        for _ in 0..600 {
+            self.run_for(SECOND_US / 10)?;
+            let mut running = self.clusters.iter().skip(usize::from(self.is_source_lost));
+            if running.all(|cluster| cluster.machines.iter().all(|machine| machine.is_serving())) {
+                return Ok(());
+            }
+        }
+        Err(self.anomaly("no-recovery", "a node does not start"))
+    }
+
+    /// Returns the log of a partition, as the controller has it now.
+    pub(super) fn find_log(&self, cluster: usize, topic: &str, index: i32) -> Option<LogId> {
+        let mut logs = self.clusters[cluster].metadata.partitions();
+        logs.find(|(log, name, _)| *name == topic && log.partition == PartitionId::new(index)).map(|(log, ..)| log)
+    }
+
+    pub(super) fn log(&mut self, step: fmt::Arguments<'_>) {
+        if self.keeps_events {
+            self.events.push(serde_json::json!({ "t_us": self.now(), "step": step.to_string() }).to_string());
+        }
+    }
+
+    pub(super) fn anomaly(&self, name: &'static str, detail: impl fmt::Display) -> Anomaly {
+        Anomaly { name, detail: format!("at {} us: {detail}", self.now()) }
+    }
+
+    /// Advances to the next event, but not beyond `until`.
+    fn step(&mut self, until: u64) -> Checked {
+        let running = usize::from(self.is_source_lost)..self.clusters.len();
+        let times = self.clusters[running.clone()].iter().filter_map(|cluster| cluster.queue.next_time());
+        let now = times.chain(self.queue.next_time()).fold(until, u64::min).max(self.now());
+        self.transport.now.set(now);
+
+        for at in running.clone() {
+            self.clusters[at].now = now;
+        }
+        if self.queue.next_time().is_some_and(|time| time <= now) {
+            let (_, scheduled) = self.queue.pop().expect("the queue has an event");
+            self.handle(scheduled);
+        }
+
+        for at in running {
+            if self.clusters[at].queue.next_time().is_some_and(|time| time <= now) {
+                self.clusters[at].step();
+            }
+            self.collect(at)?;
+        }
+        Ok(())
+    }
+
+    fn handle(&mut self, scheduled: Scheduled) {
+        match scheduled {
+            Scheduled::Request(call) => self.deliver(call),
+            Scheduled::Reply(reply, _) if reply.is_abandoned() => {}
+            Scheduled::Reply(reply, response) => {
+                reply.complete(response.map(|body| *body));
+                self.poll_tasks();
+            }
+            Scheduled::Fault => {
+                let now = self.now();
+                if self.has_faults {
+                    self.clusters[self.random.index(2)].queue.push(now, ScheduledEvent::Fault);
+                }
+                self.queue.push(now + self.random.below(2 * FAULT_INTERVAL_US), Scheduled::Fault);
+            }
+        }
+    }
+
+    fn poll_tasks(&mut self) {
+        self.tasks.retain(|_, task| poll_until_idle(Pin::new(task)).is_pending());
+
+        let now = self.now();
+        for (time, reply) in self.transport.timers.take() {
+            self.queue.push(time, Scheduled::Reply(reply, None));
+        }
+        for note in self.transport.notes.take() {
+            self.log(format_args!("mirror: {note}"));
+        }
+
+        for call in self.transport.calls.take() {
+            // The sender sees a broken connection, and the request arrives long after its successors.
+            if self.has_faults && self.random.chance(1, 150) {
+                self.break_connection(call.reply.clone());
+                let late = Call { reply: Reply::default(), ..call };
+                self.queue.push(now + self.random.below(8 * SECOND_US), Scheduled::Request(late));
+            } else {
+                self.queue.push(now + self.random.between(50, 3_000), Scheduled::Request(call));
+            }
+        }
+    }
+
+    fn deliver(&mut self, call: Call) {
+        let is_lost = call.cluster == SOURCE && self.is_source_lost;
+        let Some(machine) = self.route(&call).filter(|_| !is_lost) else { return self.break_connection(call.reply) };
+
+        let supported = ListenerType::Broker.supported_versions(call.request.api()).expect("a broker serves the API");
+        let version = call.request.max_version().min(*supported.end());
+        self.next_id += 1;
+
+        let cluster = &mut self.clusters[call.cluster];
+        let crashes = cluster.machines[machine].crashes();
+        self.in_flight.insert(self.next_id, InFlight { cluster: call.cluster, machine, crashes, reply: call.reply });
+
+        cluster.probes.client_id = call.client_id;
+        cluster.probe(machine, ADMIN, Purpose::Call(self.next_id), version, &call.request.build(version));
+        cluster.finish_event();
+    }
+
+    fn route(&mut self, call: &Call) -> Option<usize> {
+        let machine = match call.route {
+            Route::Client(Target::Any) => return self.clusters[call.cluster].pick_reachable(),
+            Route::Client(Target::Broker(node)) => {
+                self.clusters[call.cluster].machines.iter().position(|machine| machine.node_id() == node)?
+            }
+            Route::Leader(topic, index) => {
+                self.clusters[call.cluster].leader_of(self.find_log(call.cluster, topic, index)?.topic_id, index)?
+            }
+        };
+        self.clusters[call.cluster].is_reachable(machine).then_some(machine)
+    }
+
+    fn break_connection(&mut self, reply: Reply) {
+        let time = self.now() + self.random.between(1_000, 50_000);
+        self.queue.push(time, Scheduled::Reply(reply, None));
+    }
+
+    /// Takes the output of a cluster.
+    fn collect(&mut self, at: usize) -> Checked {
+        for (id, mut response) in std::mem::take(&mut self.clusters[at].probes.replies) {
+            let Some(InFlight { reply, .. }) = self.in_flight.remove(&id) else { continue };
+            if self.has_faults && self.random.chance(1, 150) {
+                self.break_connection(reply);
+                continue;
+            }
+
+            if let (ResponseBody::Metadata(metadata), true) = (&mut response, at == SOURCE && self.hides_topic_ids) {
+                metadata.topics.iter_mut().for_each(|topic| topic.topic_id = TopicId::ZERO);
+            }
+            let time = self.now() + self.random.between(50, 3_000);
+            self.queue.push(time, Scheduled::Reply(reply, Some(Box::new(response))));
+        }
+
+        let has_ended = |call: &InFlight| {
+            let machine = &self.clusters[call.cluster].machines[call.machine];
+            !machine.is_running() || machine.crashes() != call.crashes
+        };
+        let broken = Vec::from_iter(self.in_flight.iter().filter(|(_, call)| has_ended(call)).map(|(id, _)| *id));
+        for id in broken {
+            let call = self.in_flight.remove(&id).expect("the call is in flight");
+            self.break_connection(call.reply);
+        }
+
+        let cluster = &mut self.clusters[at];
+        for (log, batch) in cluster.machines.iter_mut().flat_map(|machine| machine.take_committed_batches()) {
+            if at == SOURCE {
+                self.written.add(cluster.metadata.topic_of(log), log, &batch);
+            }
+        }
+        for event in cluster.events.drain(..) {
+            self.events.push(event.replacen('{', &format!("{{\"cluster\":{at},"), 1));
+        }
+
+        let Some(Anomaly { name, detail }) = cluster.anomalies.pop() else { return Ok(()) };
+        Err(self.anomaly(name, format_args!("cluster {at}: {detail}")))
+    }
+}
+
+fn new_cluster(random: &mut Random, keeps_events: bool) -> Simulation {
+    let machines = *random.pick(&[1, 3]);
+    let mut properties = Properties::new();
+    let mut set = |name: &str, value: &dyn ToString| properties.insert(name.to_owned(), value.to_string());
+    set("ottla.cluster.id", &random.uuid());
+    set("auto.create.topics.enable", &false);
+    set("default.replication.factor", &machines);
+
+    for internal in ["offsets.topic", "transaction.state.log"] {
+        set(&format!("{internal}.num.partitions"), &1);
+        set(&format!("{internal}.replication.factor"), &machines);
+    }
+    set("transaction.state.log.min.isr", &1);
+    set("transaction.abort.timed.out.transaction.cleanup.interval.ms", &1_000);
+
+    set("log.cleaner.backoff.ms", &500);
+    set("broker.heartbeat.interval.ms", &500);
+    set("broker.session.timeout.ms", &1_500);
+    set("replica.lag.time.max.ms", &1_500);
+
+    let mut cluster = Simulation::new(random.next(), Plan { keeps_events, ..Plan::in_disaster(machines, machines) });
+    for machine in std::mem::take(&mut cluster.machines) {
+        cluster.machines.push(machine.with_properties(properties.clone()));
+    }
+    cluster
+}

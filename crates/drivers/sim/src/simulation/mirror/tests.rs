@@ -1,0 +1,198 @@
+//! Runs a few moves, and the public bug reports about other mirrors.
+
+use std::time::Duration;
+
+use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Status};
+
+use super::testbed::TaskId;
+use super::transport::SOURCE;
+use super::workload::{Application, COMPACTED, TRIMMED};
+use super::{Mirroring, NAME, SECOND_US};
+
+/// A move without faults, whose applications and mirror are running.
+struct Running {
+    mirroring: Mirroring,
+    applications: Vec<TaskId>,
+}
+
+impl Running {
+    /// Returns the first move whose source has one node, and that `prepare` accepts.
+    fn with(prepare: impl Fn(&mut Mirroring) -> bool) -> Self {
+        let mut moves = (0..100).map(|seed| Mirroring::new(seed, false));
+        let mut mirroring = moves
+            .find_map(|mut it| (it.testbed.clusters[SOURCE].machines.len() == 1 && prepare(&mut it)).then_some(it))
+            .unwrap();
+        mirroring.settings.throttle_bytes_per_second = None;
+
+        let applications = mirroring.set_up().unwrap();
+        let mut running = Self { mirroring, applications };
+        running.wait(17);
+        running
+    }
+
+    fn new() -> Self {
+        Self::with(|mirroring| !mirroring.facts.has_short_tombstones && !mirroring.testbed.hides_topic_ids)
+    }
+
+    fn wait(&mut self, seconds: u64) {
+        self.mirroring.testbed.run_for(seconds * SECOND_US).unwrap();
+    }
+
+    fn stop_applications(&mut self) {
+        self.applications.drain(..).for_each(|application| self.mirroring.testbed.kill(application));
+    }
+
+    /// Stops the mirror during `change` and the following 20 s. Returns its status after it has continued.
+    fn interrupt(&mut self, change: impl FnOnce(&mut Mirroring)) -> Status {
+        self.mirroring.kill_processes();
+        change(&mut self.mirroring);
+        self.wait(20);
+
+        self.mirroring.start_process();
+        self.wait(7);
+        self.mirroring.status().unwrap().unwrap()
+    }
+
+    fn differences(&mut self) -> Vec<(String, Difference)> {
+        let verify = self
+            .mirroring
+            .testbed
+            .execute(60 * SECOND_US, async |transport| ottla_mirror::verify(transport, NAME).await);
+        let comparisons = verify.unwrap().unwrap().unwrap().into_iter();
+        comparisons
+            .filter_map(|(partition, comparison)| Some((partition.topic.to_string(), comparison.difference?)))
+            .collect()
+    }
+
+    fn finish(mut self) {
+        self.stop_applications();
+        self.mirroring.switch_over().unwrap();
+    }
+}
+
+fn failed(topic: &str, failure: Failure) -> Problem {
+    Problem::Failed { topic: topic.into(), failure }
+}
+
+#[test]
+fn random_moves_have_no_anomalies() {
+    for seed in 0..6 {
+        assert_eq!(Mirroring::new(seed, false).run().anomalies, [], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_seed_determines_the_whole_move() {
+    assert_eq!(Mirroring::new(3, true).run().events, Mirroring::new(3, true).run().events);
+}
+
+/// redpanda#30996, apache/kafka#23091 and KAFKA-10332.
+#[test]
+fn a_copy_follows_trims_and_new_partitions_and_counts_what_it_has_missed() {
+    let mut running = Running::new();
+    let status = running.interrupt(|mirroring| mirroring.add_partitions().unwrap());
+
+    let trimmed = status.topics.iter().find(|topic| &*topic.name == TRIMMED).unwrap();
+    assert!(trimmed.overtaken > 0 && trimmed.partitions > 1, "{trimmed:?}");
+    assert_eq!((status.problems, running.differences()), (vec![], vec![]));
+    running.finish();
+}
+
+/// apache/kafka#23091. The new topic grows beyond the end of the copy before the mirror continues.
+#[test]
+fn a_recreated_topic_fails_its_copy_with_and_without_topic_ids() {
+    for hides_topic_ids in [false, true] {
+        let mut running =
+            Running::with(|it| it.testbed.hides_topic_ids == hides_topic_ids && !it.facts.has_short_tombstones);
+        let status = running.interrupt(|mirroring| mirroring.recreate_topic(COMPACTED).unwrap());
+
+        assert!(matches!(&status.problems[..], [Problem::Failed { topic, .. }] if &**topic == COMPACTED), "{status:?}");
+        running.finish();
+    }
+}
+
+#[test]
+fn a_truncation_fails_the_copy_although_the_log_has_grown_back() {
+    let mut running = Running::new();
+    let status = running.interrupt(|mirroring| mirroring.cut_power(SOURCE).unwrap());
+
+    assert!(status.problems.contains(&failed("input", Failure::Truncated { partition: 0 })), "{status:?}");
+    assert!(
+        running
+            .differences()
+            .iter()
+            .any(|(topic, difference)| topic == "input" && matches!(difference, Difference::Unequal(_)))
+    );
+}
+
+#[test]
+fn compaction_that_overtakes_a_copy_fails_it() {
+    let mut running =
+        Running::with(|mirroring| mirroring.facts.has_short_tombstones && !mirroring.testbed.hides_topic_ids);
+    let status = running.interrupt(|_| {});
+
+    assert_eq!(status.problems, [failed(COMPACTED, Failure::OvertakenByCompaction { partition: 0 })]);
+    running.finish();
+}
+
+#[test]
+fn a_promotion_is_refused_while_applications_run_and_the_copy_continues() {
+    let mut running = Running::new();
+    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |transport| {
+        ottla_mirror::await_standstill(transport, NAME, Duration::from_secs(3), false).await
+    });
+
+    let Some(Err(Error::Blocked(reasons))) = standstill.unwrap() else { panic!("the source is busy") };
+    for activity in ["still receives records", "still receives commits"] {
+        assert!(reasons.iter().any(|reason| reason.contains(activity)), "{reasons:?}");
+    }
+    running.finish();
+}
+
+#[test]
+fn a_write_after_the_check_stops_the_promotion_and_the_waiting_process_continues() {
+    let mut running = Running::new();
+    running.stop_applications();
+    running.wait(6);
+    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |transport| {
+        ottla_mirror::await_standstill(transport, NAME, Duration::from_secs(3), false).await
+    });
+    let standstill = standstill.unwrap().unwrap().unwrap();
+
+    running.applications.push(running.mirroring.testbed.spawn(|transport| Application::Processor.run(transport)));
+    running.wait(1);
+    let promotion = running
+        .mirroring
+        .testbed
+        .execute(60 * SECOND_US, async |transport| ottla_mirror::promote(transport, NAME, standstill).await);
+    assert!(matches!(promotion, Ok(Some(Err(Error::Blocked(_))))));
+
+    let refused = running.mirroring.status().unwrap().unwrap();
+    running.wait(10);
+    let later = running.mirroring.status().unwrap().unwrap();
+    assert!(later.phase == Phase::Copying && later.source_seen_at > refused.source_seen_at, "{later:?}");
+}
+
+/// redpanda#27487, and CL-Transaction of cluster-schema-linking-examples.
+#[test]
+fn a_failover_of_a_lagging_mirror_has_no_open_transaction_and_no_commit_ahead() {
+    let mut running = Running::new();
+    running.mirroring.settings.throttle_bytes_per_second = Some(1_500);
+    let status = running.interrupt(|_| {});
+
+    assert!(status.lag > Some(0) && status.groups == 1, "{status:?}");
+    running.mirroring.fail_over().unwrap();
+}
+
+#[test]
+fn the_checks_and_verify_notice_a_write_after_the_promotion() {
+    let mut running = Running::new();
+    running.stop_applications();
+    running.mirroring.switch_over().unwrap();
+    assert_eq!(running.differences(), []);
+
+    running.mirroring.testbed.spawn(|transport| Application::Processor.run(transport));
+    running.wait(2);
+    assert_eq!(running.mirroring.check_equality().unwrap_err().name, "wrong-copy");
+    assert!(matches!(running.differences()[..], [(_, Difference::WrittenAfterPromotion(_)), ..]));
+}
