@@ -166,7 +166,7 @@ fn details(lag: &GroupLag) -> Report {
         GroupType::Classic | GroupType::Consumer | GroupType::Streams => report.table(partitions(lag)),
     };
 
-    let report = report.table(match group.group_type {
+    let members = match group.group_type {
         GroupType::Streams => Table::new(
             ["MEMBER", "CLIENT", "HOST", "INSTANCE", "ACTIVE-TASKS", "STANDBY-TASKS", "WARMUP-TASKS"],
             members.map(|it| task_row(it)),
@@ -174,7 +174,9 @@ fn details(lag: &GroupLag) -> Report {
         GroupType::Classic | GroupType::Consumer | GroupType::Share => {
             Table::new(["MEMBER", "CLIENT", "HOST", "INSTANCE", "PARTITIONS"], members.map(|it| member_row(it)))
         }
-    });
+    };
+
+    let report = report.table(members.with_optional(&["MEMBER", "INSTANCE", "HOST"]));
     with_pending_note(report, std::slice::from_ref(lag))
 }
 
@@ -192,6 +194,7 @@ fn partitions(lag: &GroupLag) -> Table {
         ]
     });
     Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "OWNER", "VERDICT"], partitions)
+        .with_optional(&["OWNER"])
 }
 
 /// Adds the partitions of a share group, and the members that hold records.

@@ -12,7 +12,8 @@ const COLUMN_GAP: &str = "  ";
 /// A table that is wider than this many characters leaves out its optional columns.
 const MAX_WIDTH: usize = 120;
 
-/// If every row of such a table has the same value of at least this width, the value is printed once, above the table.
+/// If every row of such a table has the same value, that is printed once, above the table. With at least this width, it
+/// goes there before any optional column is left out.
 const LONG_NAME_WIDTH: usize = 40;
 
 #[derive(Debug, Clone)]
@@ -41,15 +42,19 @@ impl Table {
         }
 
         let mut table = self.clone();
-        let shared = table.remove_long_shared_columns();
+        let mut shared = table.remove_shared_columns(LONG_NAME_WIDTH);
         let mut omitted = Vec::new();
         for title in self.optional {
             let index = table.header.iter().position(|cell| cell.raw == *title);
-            if let Some(index) = index.filter(|_| table.width() > MAX_WIDTH) {
+            if table.width() > MAX_WIDTH
+                && let Some(index) = index
+            {
                 table.remove_column(index);
                 omitted.push(*title);
             }
         }
+
+        shared += &table.remove_shared_columns(0);
 
         let text = shared + &align(&table.lines().collect::<Vec<_>>());
         if omitted.is_empty() {
@@ -67,16 +72,17 @@ impl Table {
         width
     }
 
-    /// While the table is too wide, removes columns that repeat one long name in every row. Returns a line for each.
-    fn remove_long_shared_columns(&mut self) -> String {
+    /// While the table is too wide, removes columns that repeat one value of at least `min_width` in every row. Returns
+    /// a line for each.
+    fn remove_shared_columns(&mut self, min_width: usize) -> String {
         let mut lines = String::new();
 
         while self.width() > MAX_WIDTH && self.rows.len() > 1 && self.header.len() > 1 {
-            let is_long_and_shared = |index: &usize| {
+            let is_shared = |index: &usize| {
                 let first = &self.rows[0][*index].text;
-                first.width() >= LONG_NAME_WIDTH && self.rows.iter().all(|row| row[*index].text == *first)
+                first.width() >= min_width && self.rows.iter().all(|row| row[*index].text == *first)
             };
-            let Some(index) = (0..self.header.len()).find(is_long_and_shared) else { break };
+            let Some(index) = (0..self.header.len()).find(is_shared) else { break };
 
             lines += &align(&[&[self.header[index].clone(), self.rows[0][index].clone()]]);
             self.remove_column(index);
@@ -163,6 +169,13 @@ mod tests {
 
         let expected = format!("TOPIC  {topic}\nOWNER\n{}\n{}\n", "a".repeat(60), "b".repeat(60));
         assert_eq!(strip_str(&table.to_text()).to_string(), expected);
+    }
+
+    #[test]
+    fn table_that_stays_too_wide_names_a_repeated_short_value_once() {
+        let row = |name: &str| [name.repeat(118).as_str().into(), Cell::from("*")];
+        let text = Table::new(["NAME", "HOST"], [row("a"), row("b")]).to_text();
+        assert!(strip_str(&text).to_string().starts_with("HOST  *\nNAME\naaa"));
     }
 
     #[test]
