@@ -217,6 +217,7 @@ fn deleted_report(topics: &[DeletedTopic]) -> Report {
     report
         .table(Table::new(["TOPIC", "ID", "DELETED", "PARTITIONS", "OFFSETS", "SIZE", "STATE"], rows))
         .text(format!("Restore one as in: {}", undo_command(&latest.name, &latest.id)))
+        .text("To keep a current topic with that name, pass --as NEW instead of --replace.")
         .with_warnings(describe_missing(topics.iter()))
 }
 

@@ -386,8 +386,8 @@ impl Finding for StalledGroups {
         }
 
         Remedy::run(
-            "Restart a consumer that hangs, resume one that is paused, and make sure that they commit. This shows the \
-             members:",
+            "Restart a consumer that hangs, resume one that is paused, and make sure that they commit. If one is slow \
+             and commits once per poll, lower its max.poll.records instead. This shows the members:",
             Command::new("group describe").arg(self.0.group()),
         )
     }
