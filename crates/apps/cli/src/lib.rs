@@ -14,6 +14,7 @@ mod command;
 mod confirm;
 mod connection;
 mod context;
+mod endpoints;
 mod error;
 mod habits;
 mod help;

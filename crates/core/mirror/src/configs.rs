@@ -7,8 +7,9 @@ use ottla_protocol::config::topic::restore::RESTORE_ID;
 use ottla_protocol::config::{Owner, Scope};
 use ottla_protocol::extension::mirror::MirrorId;
 
-use crate::client::{Client, Configs, NewTopic, TopicConfigs, only};
+use crate::client::{Client, NewTopic, only};
 use crate::error::Result;
+use crate::metadata::{Configs, TopicConfigs};
 use crate::settings::Settings;
 
 /// The configs that decide which records a topic accepts and keeps. A different default of the destination must not

@@ -37,7 +37,10 @@ pub async fn delete(env: &dyn Environment, name: &str) -> Result<()> {
     let mut topics = writer.retry(async || writer.reader.own_metadata().await).await?.topics;
     let state_topic = topics.remove(&writer.reader.topic()).map(|topic| topic.id);
     // A broker that lags may still list topics that a promotion has published.
-    let copies = topics.values().map(|topic| topic.id).filter(|_| state.phase == Phase::Deleting);
+    if state.phase == Phase::Promoted {
+        topics.clear();
+    }
+    let copies = topics.values().map(|topic| topic.id);
 
     let client = writer.client();
     for ids in [Vec::from_iter(copies), Vec::from_iter(state_topic)] {

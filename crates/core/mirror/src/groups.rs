@@ -11,13 +11,17 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
+use ottla_text::abbreviate;
 
-use crate::client::{CONCURRENT_REQUESTS, Client, Commits, ListedGroup, Metadata, all};
+use crate::client::{CONCURRENT_REQUESTS, Client, Commits, ListedGroup, all};
 use crate::error::{Error, Result};
+use crate::metadata::Metadata;
 use crate::state::State;
 
-/// Unchanged offsets are committed again this often, because those of a group without members expire.
-const RECOMMIT_INTERVAL: Duration = Duration::from_secs(3_600);
+/// Unchanged offsets are committed again this often. A group without members expires, and looks unused to an operator.
+const RECOMMIT_INTERVAL: Duration = Duration::from_secs(30);
+/// The default `transaction.max.timeout.ms`. A transaction that stays open for longer probably hangs.
+const MAX_TRANSACTION_TIME: Duration = Duration::from_secs(900);
 
 /// The groups of the source, and the ends of its partitions a moment later.
 #[derive(Debug, Clone)]
@@ -34,11 +38,15 @@ impl Snapshot {
     /// With `require_stable`, this fails while a transaction is about to change a group's offsets.
     pub(crate) async fn read(source: &Client<'_>, state: &State, require_stable: bool) -> Result<Self> {
         let read_at = source.env.now().wall;
-        let mut listed = source.list_groups(&source.metadata().await?).await?;
+        let earlier = source.metadata().await?;
+        let mut listed = source.list_groups(&earlier).await?;
         listed.retain(|group| state.settings.selects_group(&group.id));
 
+        // The transactions of other applications must not hold up the mirror.
+        let is_wanted = |name: &str| earlier.topics.get(name).is_none_or(|topic| state.covers(name, topic));
         let reads = stream::iter(listed).map(async |group| {
-            let commits = source.commits(&group, require_stable).await.map_err(|error| of_group(error, &group.id))?;
+            let commits =
+                source.commits(&group, require_stable, is_wanted).await.map_err(|error| of_group(error, &group.id))?;
             Ok((group.id.clone(), (group, commits)))
         });
         let mut groups: BTreeMap<_, _> = reads.buffered(CONCURRENT_REQUESTS).try_collect().await?;
@@ -46,9 +54,7 @@ impl Snapshot {
         // An application may have created its output topic just before it committed.
         let mut metadata = source.metadata().await?;
         state.check_source(&metadata)?;
-        metadata
-            .topics
-            .retain(|name, topic| state.topics.contains_key(name) || state.settings.exclusion(name, topic).is_none());
+        metadata.topics.retain(|name, topic| state.covers(name, topic));
         let ends = all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)?;
 
         for (_, commits) in groups.values_mut() {
@@ -67,6 +73,16 @@ impl Snapshot {
     }
 }
 
+/// How far the copies are from a snapshot.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Arrival {
+    /// There is no snapshot, or records are missing.
+    Pending,
+    /// The copies have the records, but not yet the ends of their transactions in these topics.
+    OpenTransactions(BTreeSet<Arc<str>>),
+    Complete,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct GroupCopier {
     /// The snapshot that waits for its records.
@@ -74,6 +90,8 @@ pub(crate) struct GroupCopier {
     /// What this process has committed, and when it began to.
     committed: BTreeMap<String, Commits>,
     committed_since: Duration,
+    /// Since when the snapshot has waited only for open transactions.
+    blocked_since: Option<Duration>,
 }
 
 impl GroupCopier {
@@ -95,24 +113,44 @@ impl GroupCopier {
         *self = Self::default();
     }
 
-    /// Returns whether the copies have all records of the waiting snapshot, and the ends of their transactions.
-    pub(crate) async fn has_arrived(
+    /// Compares the copies with the waiting snapshot.
+    pub(crate) async fn check_arrival(
         &mut self,
         destination: &Client<'_>,
         copies: &Metadata,
         state: &State,
         active: &BTreeSet<Arc<str>>,
-    ) -> bool {
+    ) -> Arrival {
+        let blocked_since = self.blocked_since.take();
         let is_copied = |(name, id): (&Arc<str>, _)| active.contains(name) && state.topics[name].source_id == id;
         self.pending.take_if(|snapshot| !snapshot.topic_ids().all(is_copied));
-        let Some(Snapshot { ends, .. }) = &self.pending else { return false };
+        let Some(Snapshot { ends, .. }) = &self.pending else { return Arrival::Pending };
 
         if !ends.iter().all(|(partition, end)| state.partition(partition).is_some_and(|copy| copy.end >= *end)) {
-            return false;
+            return Arrival::Pending;
         }
 
         let stable = destination.stable_offsets(copies, &Vec::from_iter(ends.keys().cloned())).await;
-        stable.into_iter().all(|(partition, offset)| offset.is_ok_and(|offset| offset >= ends[&partition]))
+        let Ok(stable) = all(stable) else { return Arrival::Pending };
+
+        let open = stable.into_iter().filter(|(partition, offset)| *offset < ends[partition]);
+        let topics = BTreeSet::from_iter(open.map(|(partition, _)| partition.topic));
+        if topics.is_empty() {
+            return Arrival::Complete;
+        }
+
+        self.blocked_since = blocked_since.or(Some(destination.uptime()));
+        Arrival::OpenTransactions(topics)
+    }
+
+    /// Fails if the snapshot has waited for transactions for longer than they may take.
+    pub(crate) fn check_wait(&self, now: Duration, state: &State) -> Result<()> {
+        if self.blocked_since.is_none_or(|since| now < since + MAX_TRANSACTION_TIME) {
+            return Ok(());
+        }
+
+        let topics = abbreviate(&state.open_transactions);
+        Err(Error::blocked(format!("a transaction hangs in {topics}; run `ottla txn list --hanging` for the source")))
     }
 
     /// Commits the waiting snapshot, whose records must have arrived. One group's error does not stop the others.
@@ -143,7 +181,7 @@ impl GroupCopier {
         }
         outcome?;
 
-        state.groups = snapshot.groups.len();
+        state.set_groups(snapshot.groups.into_keys().collect());
         state.groups_read_at = Some(snapshot.read_at);
         Ok(())
     }

@@ -6,10 +6,11 @@
 //!
 //! # Modules
 //!
-//! - `plan`, `run`, `status`, `verify`, `promote` and `delete` are the commands.
+//! - `plan`, `run`, `inspect`, `verify`, `promote` and `delete` are the commands.
 //! - `copier` is the loop that `run` and `promote` share. It converts `batches`, and follows `configs` and `groups`.
-//! - `state` is what a mirror remembers, and `state_topic` stores that in a hidden topic. `settings` selects what to copy.
-//! - `client` has the requests, and `log` decodes a partition for comparisons.
+//! - `settings` selects what to copy. `state` is what a mirror remembers, `state_topic` stores that in a hidden topic,
+//!   and `status` summarizes it.
+//! - `client` has the requests, `metadata` what they return about topics, and `log` decodes a partition for comparisons.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
@@ -21,7 +22,9 @@ mod delete;
 mod environment;
 mod error;
 mod groups;
+mod inspect;
 mod log;
+mod metadata;
 mod plan;
 mod promote;
 mod run;
@@ -34,11 +37,12 @@ mod verify;
 pub use delete::{delete, hidden_topics};
 pub use environment::{Endpoint, Environment, Event};
 pub use error::{Error, Result, Side};
+pub use inspect::{list, status};
 pub use ottla_client_core::Now;
 pub use plan::{Plan, PlannedTopic, Verdict, plan};
 pub use promote::{Promotion, Standstill, await_standstill, force_promotion, promote};
 pub use run::run;
 pub use settings::{Settings, check_name};
 pub use state::{Failure, Phase};
-pub use status::{Problem, Status, TopicStatus, list, status};
+pub use status::{Problem, Status, TopicStatus};
 pub use verify::{Comparison, Difference, verify};

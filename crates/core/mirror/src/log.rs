@@ -10,8 +10,9 @@ use ottla_protocol::records::{
     BatchError, BatchView, MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches, foreign_producer,
 };
 
-use crate::client::{Client, FetchLimits, Metadata, only};
+use crate::client::{Client, FetchLimits, only};
 use crate::error::{Error, Result};
+use crate::metadata::Metadata;
 
 const LIMITS: FetchLimits = FetchLimits { max_bytes: 1 << 20, partition_max_bytes: 1 << 20 };
 

@@ -10,17 +10,18 @@ use ottla_protocol::records::{BatchError, parse_header};
 use ottla_text::{abbreviate, matches_glob};
 use serde::Serialize;
 
-use crate::client::{CONCURRENT_REQUESTS, Client, Configs, FetchLimits, Metadata, all};
+use crate::client::{CONCURRENT_REQUESTS, Client, FetchLimits, all};
 use crate::configs::{Defaults, is_compacted, keeps_less, new_topic, tombstone_retention_ms};
 use crate::environment::Environment;
 use crate::error::{Error, Result};
 use crate::groups::Snapshot;
+use crate::metadata::{Configs, Metadata};
 use crate::settings::Settings;
-use crate::state::{Failure, State};
+use crate::state::{Failure, State, TopicState};
 use crate::state_topic::Reader;
 
-pub(crate) const NAME_IS_TAKEN: &str =
-    "the destination has a topic with this name; delete that, or leave it out with --exclude-topic";
+pub(crate) const NAME_IS_TAKEN: &str = "the destination has a topic with this name, which another mirror may hide; leave it out with --exclude-topic, or \
+     delete that topic";
 
 /// A first copy or an outage can easily take longer than this, in ms.
 const SHORT_TOMBSTONE_RETENTION_MS: i64 = 3_600_000;
@@ -114,8 +115,10 @@ pub async fn plan(env: &dyn Environment, name: &str, settings: &Settings) -> Res
         return Ok(plan);
     }
 
-    list_topics(&mut plan, &metadata, settings);
-    metadata.topics.retain(|name, topic| settings.exclusion(name, topic).is_none());
+    let copies = own.topics.keys().map(|name| (Arc::clone(name), TopicState::default())).collect();
+    let state = State { settings: settings.clone(), topics: copies, ..State::default() };
+    list_topics(&mut plan, &metadata, &state);
+    metadata.topics.retain(|name, topic| state.covers(name, topic));
 
     let defaults = hidden.retry(async || Defaults::read(&hidden, name, settings).await).await?;
     plan.replication_factor = defaults.replication_factor;
@@ -131,7 +134,6 @@ pub async fn plan(env: &dyn Environment, name: &str, settings: &Settings) -> Res
     check_configs(&mut plan, &hidden, name, settings, &defaults, &metadata).await;
     check_records(&mut plan, &source, &metadata).await;
 
-    let state = State { settings: settings.clone(), ..State::default() };
     match source.retry(async || Snapshot::read(&source, &state, false).await).await {
         Ok(snapshot) => plan.groups = snapshot.groups.into_keys().collect(),
         Err(error) => plan.blockers.push(format!("cannot read the offsets of groups: {error}")),
@@ -155,16 +157,35 @@ async fn check_clusters(destination: &Client<'_>, source: &Metadata, own: &Metad
     blockers
 }
 
-fn list_topics(plan: &mut Plan, source: &Metadata, settings: &Settings) {
+fn list_topics(plan: &mut Plan, source: &Metadata, state: &State) {
+    let settings = &state.settings;
+    let mut deselected = Vec::new();
     for (name, topic) in &source.topics {
+        let verdict = match settings.exclusion(name, topic) {
+            None => Verdict::Copy,
+            Some(_) if state.topics.contains_key(name) => {
+                deselected.push(name);
+                Verdict::Copy
+            }
+            Some(reason) => Verdict::Skip(reason),
+        };
+
         plan.topics.push(PlannedTopic {
             name: Arc::clone(name),
             partitions: topic.leaders.len(),
             offsets: None,
-            verdict: settings.exclusion(name, topic).map_or(Verdict::Copy, Verdict::Skip),
+            verdict,
             configs: Configs::new(),
             skipped_configs: Vec::new(),
         });
+    }
+
+    if !deselected.is_empty() {
+        plan.warnings.push(format!(
+            "the mirror keeps copying {}, whatever the flags select, until you delete those copies with `ottla topic \
+             delete`",
+            abbreviate(&deselected)
+        ));
     }
 
     // The source does not list what its user may not describe.

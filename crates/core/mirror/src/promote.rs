@@ -16,12 +16,13 @@ use ottla_protocol::ids::Offset;
 use ottla_text::{abbreviate, plural};
 
 use crate::batches::abort_and_pad;
-use crate::client::{Client, Metadata, RETRY_BACKOFF, RETRY_TIMEOUT, all};
+use crate::client::{Client, RETRY_BACKOFF, RETRY_TIMEOUT, all};
 use crate::configs::Defaults;
 use crate::copier::Copier;
 use crate::environment::Environment;
 use crate::error::{Error, Result, Side};
 use crate::groups::Snapshot;
+use crate::metadata::Metadata;
 use crate::state::{Phase, State};
 use crate::state_topic::{Reader, Writer};
 use crate::status::{Status, failures};
@@ -97,6 +98,7 @@ pub async fn promote(env: &dyn Environment, name: &str, standstill: Standstill) 
 
     state.phase = Phase::Promoting;
     state.obstacles.clear();
+    state.open_transactions.clear();
     writer.save(&mut state).await?;
     finish(writer, state).await
 }

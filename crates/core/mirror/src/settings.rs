@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_text::matches_glob;
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Metadata, Topic};
+use crate::metadata::{Metadata, Topic};
 
 const MAX_NAME_CHARS: usize = 64;
 

@@ -3,7 +3,7 @@
 //! The position in a partition is the end of its copy. The state has what the copy cannot tell: which log it is a copy
 //! of, and whether the source may have changed behind that position.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
@@ -11,12 +11,14 @@ use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Configs, Metadata};
 use crate::error::{Error, Result};
+use crate::metadata::{Configs, Metadata, Topic};
 use crate::settings::Settings;
 
 /// How many of a partition's committed epochs are kept, in case the copy loses its end.
 const KEPT_EPOCHS: usize = 16;
+/// Applications with a new group id at every start would otherwise make the state grow without a bound.
+const MAX_STALE_GROUPS: usize = 1_000;
 
 /// The stages of a mirror, in order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,9 +47,13 @@ pub(crate) struct State {
     pub(crate) settings: Settings,
     pub(crate) source_cluster_id: Option<String>,
     pub(crate) topics: BTreeMap<Arc<str>, TopicState>,
-    /// The number of groups that have offsets in the copy, and when those were read.
-    pub(crate) groups: usize,
+    /// The groups whose offsets were last copied, and when those were read.
+    pub(crate) groups: BTreeSet<String>,
     pub(crate) groups_read_at: Option<Timestamp>,
+    /// The groups that have older offsets in the copy, but that the source no longer shows or the settings exclude.
+    pub(crate) stale_groups: BTreeSet<String>,
+    /// The topics whose open transactions keep newer offsets from being committed.
+    pub(crate) open_transactions: Vec<Arc<str>>,
     /// How many offsets per second the lag has recently shrunk by.
     pub(crate) catch_up_rate: u64,
     /// What the last process has been unable to do for a while, in words.
@@ -142,6 +148,19 @@ impl State {
         }))
     }
 
+    /// Returns whether a topic of the source belongs to the mirror. One that has a copy does, whatever the settings are.
+    pub(crate) fn covers(&self, name: &str, topic: &Topic) -> bool {
+        self.topics.contains_key(name) || self.settings.exclusion(name, topic).is_none()
+    }
+
+    /// Notes the groups whose offsets have just been copied.
+    pub(crate) fn set_groups(&mut self, groups: BTreeSet<String>) {
+        self.stale_groups.retain(|id| !groups.contains(id));
+        let capacity = MAX_STALE_GROUPS - self.stale_groups.len().min(MAX_STALE_GROUPS);
+        self.stale_groups.extend(self.groups.difference(&groups).take(capacity).cloned());
+        self.groups = groups;
+    }
+
     pub(crate) fn partition(&self, partition: &TopicPartition) -> Option<&PartitionState> {
         self.topics.get(&partition.topic)?.partitions.get(usize::try_from(partition.partition.get()).ok()?)
     }
@@ -158,6 +177,13 @@ impl State {
         self.topics.iter().flat_map(|(name, topic)| {
             (0..).zip(&topic.partitions).map(|(index, state)| (TopicPartition::new(Arc::clone(name), index), state))
         })
+    }
+}
+
+impl TopicState {
+    /// Returns whether the source's topic, which has this id now, is known not to be the one that was copied.
+    pub(crate) fn has_other_source(&self, id: TopicId) -> bool {
+        !self.source_id.is_zero() && !id.is_zero() && self.source_id != id
     }
 }
 

@@ -14,10 +14,11 @@ use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchBuilder, Compression, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
 
-use crate::client::{Client, Configs, FetchLimits, Metadata, only};
+use crate::client::{Client, FetchLimits, only};
 use crate::configs::new_topic;
 use crate::environment::{Environment, Event};
 use crate::error::{Error, Result};
+use crate::metadata::{Configs, Metadata};
 use crate::settings::Settings;
 use crate::state::State;
 use crate::status::Status;

@@ -3,16 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorId, MirrorReport};
+use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport};
 use ottla_protocol::ids::Timestamp;
 use serde::Serialize;
 
-use crate::client::Client;
-use crate::environment::Environment;
-use crate::error::Result;
 use crate::settings::Settings;
 use crate::state::{Failure, PartitionState, Phase, State, TopicState};
-use crate::state_topic::Reader;
 
 /// Keeps a report within the size that a broker accepts.
 const MAX_REPORTED_CHARS: usize = 500;
@@ -44,6 +40,10 @@ pub struct Status {
     pub groups: usize,
     /// When those offsets were read from the source.
     pub groups_read_at: Option<Timestamp>,
+    /// The groups that have older offsets in the copy, but that the source no longer shows or the settings exclude.
+    pub stale_groups: Vec<String>,
+    /// The topics whose open transactions keep newer offsets of groups from being copied.
+    pub open_transactions: Vec<Arc<str>>,
     /// What keeps the copy from becoming complete.
     pub problems: Vec<Problem>,
     /// What the mirror copies.
@@ -88,7 +88,8 @@ pub enum Problem {
 impl Status {
     pub(crate) fn of(name: &str, state: &State, now: Timestamp) -> Self {
         let topics = Vec::from_iter(state.topics.iter().map(|(name, topic)| TopicStatus::of(name, topic)));
-        let lag = topics.iter().map(|topic| topic.lag).sum::<Option<u64>>();
+        // A mirror without topics has yet to create them.
+        let lag = if topics.is_empty() { None } else { topics.iter().map(|topic| topic.lag).sum::<Option<u64>>() };
         let remaining_seconds =
             lag.and_then(|lag| if lag == 0 { Some(0) } else { lag.checked_div(state.catch_up_rate) });
 
@@ -102,12 +103,13 @@ impl Status {
             saved_at: state.saved_at,
             is_stopped: state.phase != Phase::Promoted && silence_ms >= MAX_SILENCE_MS,
             source_cluster_id: state.source_cluster_id.clone(),
-            // A mirror without topics has yet to create them.
-            lag: lag.filter(|_| !topics.is_empty()),
-            remaining_seconds: remaining_seconds.filter(|_| !topics.is_empty()),
+            lag,
+            remaining_seconds,
             topics,
-            groups: state.groups,
+            groups: state.groups.len(),
             groups_read_at: state.groups_read_at,
+            stale_groups: state.stale_groups.iter().cloned().collect(),
+            open_transactions: state.open_transactions.clone(),
             problems: failures(state).chain(obstacles).collect(),
             settings: state.settings.clone(),
         }
@@ -153,22 +155,4 @@ impl fmt::Display for Problem {
 pub(crate) fn failures(state: &State) -> impl Iterator<Item = Problem> {
     let failed = state.topics.iter().filter_map(|(name, topic)| Some((name, topic.failure.clone()?)));
     failed.map(|(name, failure)| Problem::Failed { topic: Arc::clone(name), failure })
-}
-
-/// Reads the status of a mirror from the destination.
-///
-/// # Errors
-/// The mirror does not exist, or its state cannot be read.
-pub async fn status(env: &dyn Environment, name: &str) -> Result<Status> {
-    Ok(Status::of(name, &Reader::new(env, name).state().await?, env.now().wall))
-}
-
-/// Returns the names of the destination's mirrors.
-///
-/// # Errors
-/// The metadata cannot be read.
-pub async fn list(env: &dyn Environment) -> Result<Vec<String>> {
-    let client = Client::destination(env);
-    let metadata = client.retry(async || client.metadata_with_hidden_topics().await).await?;
-    Ok(metadata.topics.keys().filter_map(|topic| Some(MirrorId::of_state_topic(topic)?.name.to_owned())).collect())
 }

@@ -10,10 +10,10 @@ use ottla_access::scram::ScramMechanism;
 use ottla_client::Producer;
 use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
 
-use super::endpoints::{Endpoints, RegistryArgs};
 use crate::confirm::Confirm;
 use crate::connection::{ClientKind, connector};
 use crate::context::Context;
+use crate::endpoints::{Endpoints, RegistryArgs};
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::impact::with_impact;

@@ -3,8 +3,8 @@
 use clap::{Args, ValueEnum};
 use ottla_operations::contents::Export;
 
-use super::endpoints::{Endpoints, RegistryArgs};
 use crate::context::Context;
+use crate::endpoints::{Endpoints, RegistryArgs};
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output;

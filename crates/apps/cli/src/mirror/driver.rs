@@ -14,7 +14,7 @@ use ottla_mirror::{Endpoint, Environment, Event, Now, Phase, Problem, Side, Stat
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::ResponseBody;
 
-use super::status::{describe_lag, explain, overtaking_warning};
+use super::describe::{describe_lag, explain, overtaking_warning};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::progress::Progress;

@@ -1,7 +1,9 @@
 //! `ottla mirror`. The logic is in `ottla-mirror` (ADR 0042).
 
+mod describe;
 mod driver;
 mod promote;
+mod schemas;
 mod source;
 mod start;
 mod status;

@@ -6,14 +6,16 @@ use clap::Args;
 use ottla_mirror::{Phase, Promotion, Status};
 use ottla_operations::text::plural;
 
+use super::describe::stale_groups_warning;
 use super::driver::{Driver, parse_name};
-use super::source::{Source, SourceArgs};
+use super::source::SourceArgs;
 use super::status;
 use crate::confirm::Confirm;
 use crate::context::Context;
+use crate::endpoints::RegistryArgs;
 use crate::error::{Error, Result};
 use crate::output::{Report, format_age};
-use crate::units::parse_positive_duration;
+use crate::units::{format_time, parse_positive_duration};
 
 #[derive(Debug, Args)]
 pub(super) struct PromoteArgs {
@@ -32,45 +34,34 @@ pub(super) struct PromoteArgs {
     #[command(flatten)]
     confirm: Confirm,
     #[command(flatten)]
+    registry: RegistryArgs,
+    #[command(flatten)]
     source: SourceArgs,
 }
 
 pub(super) async fn run(args: PromoteArgs, cx: &Context) -> Result<()> {
-    let PromoteArgs { name, settle, ignore_members, force, confirm, source } = args;
+    let confirm = args.confirm;
     let driver = Driver::connect(cx, None).await?;
-    let status = ottla_mirror::status(&driver, &name).await?;
+    let status = ottla_mirror::status(&driver, &args.name).await?;
 
     let promotion = match status.phase {
-        Phase::Copying if !force => {
-            Box::pin(planned(cx, &status, &source.resolve(cx)?, settle, ignore_members, confirm)).await?
-        }
+        Phase::Copying if !args.force => Box::pin(planned(cx, &status, args)).await?,
         Phase::Copying if !confirm_loss(cx, &status, confirm)? => None,
         _ if confirm.dry_run.stops(cx) => None,
         // The copy has ended, so the source no longer matters.
         Phase::Copying | Phase::Promoting | Phase::Promoted | Phase::Deleting => {
             cx.end_wait();
-            Some(Box::pin(ottla_mirror::force_promotion(&driver, &name)).await?)
+            Some(Box::pin(ottla_mirror::force_promotion(&driver, &status.name)).await?)
         }
     };
     promotion.map_or(Ok(()), |promotion| cx.print(&report(&promotion)))
 }
 
 /// Returns `None` in a dry run.
-async fn planned(
-    cx: &Context,
-    status: &Status,
-    source: &Source,
-    settle: Duration,
-    ignores_members: bool,
-    confirm: Confirm,
-) -> Result<Option<Promotion>> {
+async fn planned(cx: &Context, status: &Status, args: PromoteArgs) -> Result<Option<Promotion>> {
     let name = &status.name;
-    let schemas = source.schemas(cx)?;
-    if status.settings.copies_schemas && schemas.is_none() {
-        let error =
-            Error::usage(format!("the mirror {name} copies schemas, so its promotion has to copy the last ones"));
-        return Err(error.hint("pass --source-registry URL"));
-    }
+    let source = args.source.resolve(cx)?;
+    let schemas = source.schemas(Some(status), args.registry, cx)?;
 
     let admin = source.admin(cx)?;
     let lost = "if the source is lost, `--force` promotes the copies as they are";
@@ -79,18 +70,20 @@ async fn planned(
 
     let not_promoted = |error| Error::from(error).context(format!("cannot promote the mirror {name}"));
     let hint = "stop all applications that use these topics, solve what `ottla mirror status` lists, and try again";
-    let standstill = ottla_mirror::await_standstill(&driver, name, settle, ignores_members).await;
+    let standstill = ottla_mirror::await_standstill(&driver, name, args.settle, args.ignore_members).await;
     let standstill = standstill.map_err(|error| not_promoted(error).hint(hint))?;
 
     cx.note("The source is quiet.");
-    if confirm.dry_run.stops(cx) {
+    if args.confirm.dry_run.stops(cx) {
         return Ok(None);
     }
 
     // A producer registers its schema before it writes, so these are the last ones.
-    if let Some(mut import) = schemas {
-        let plan = import.plan().await?;
-        import.apply(&plan).await?;
+    if let Some(mut schemas) = schemas {
+        let plan = schemas.copy(cx).await?;
+        if let Some(warning) = plan.warning() {
+            cx.warn(warning);
+        }
     }
 
     driver.show_progress("Copying the rest");
@@ -120,7 +113,9 @@ fn report(Promotion { status, aborted_transactions }: &Promotion) -> Report {
     );
     let next = format!("Start the applications with this cluster's address. Later, run `ottla mirror delete {name}`.");
     if !status.was_forced {
-        return Report::new("Mirror", [status]).text(format!("{promoted}\n{next}"));
+        return Report::new("Mirror", [status])
+            .text(format!("{promoted}\n{next}"))
+            .with_warnings(stale_groups_warning(status));
     }
 
     let mut missing = vec![match status.source_seen_at {
@@ -130,7 +125,10 @@ fn report(Promotion { status, aborted_transactions }: &Promotion) -> Report {
         ),
         None => "any record, because some partitions were never read".to_owned(),
     }];
-    missing.push("commits since the groups were read, so consumers repeat those records".to_owned());
+    missing.push(match status.groups_read_at {
+        Some(time) => format!("commits after {}, so consumers repeat those records", format_time(time.get())),
+        None => "the offsets of all groups, so consumers start where their auto.offset.reset says".to_owned(),
+    });
     if *aborted_transactions > 0 {
         missing
             .push(format!("{}, aborted at the ends of partitions", plural(*aborted_transactions, "open transaction")));

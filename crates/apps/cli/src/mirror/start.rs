@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 use ottla_mirror::{Phase, Plan, PlannedTopic, Settings, Verdict};
-use ottla_operations::registry::Import;
 use ottla_operations::text::{abbreviate, plural};
 
 use super::driver::{Driver, parse_name};
+use super::schemas::Schemas;
 use super::source::SourceArgs;
 use crate::confirm::DryRun;
 use crate::context::Context;
+use crate::endpoints::RegistryArgs;
 use crate::error::{Error, Exit, Result};
 use crate::output::{Cell, Report, Table};
 
@@ -48,24 +49,14 @@ pub(super) struct RunArgs {
     #[command(flatten)]
     dry_run: DryRun,
     #[command(flatten)]
+    registry: RegistryArgs,
+    #[command(flatten)]
     source: SourceArgs,
 }
 
 pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
     let name = &args.name;
     let source = args.source.resolve(cx)?;
-    let mut schemas = source.schemas(cx)?;
-    let settings = Settings {
-        topics: args.topics,
-        excluded_topics: args.excluded_topics,
-        excluded_groups: args.excluded_groups,
-        replication_factor: args.replication_factor,
-        configs: args.configs.into_iter().collect(),
-        excluded_configs: args.excluded_configs,
-        throttle_bytes_per_second: args.throttle,
-        copies_schemas: schemas.is_some(),
-    };
-
     let admin = source.admin(cx)?;
     let driver = Driver::connect(cx, Some(admin.clone())).await?;
     let existing = match ottla_mirror::status(&driver, name).await {
@@ -80,6 +71,18 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
         return Ok(());
     }
 
+    let mut schemas = source.schemas(existing.as_ref(), args.registry, cx)?;
+    let settings = Settings {
+        topics: args.topics,
+        excluded_topics: args.excluded_topics,
+        excluded_groups: args.excluded_groups,
+        replication_factor: args.replication_factor,
+        configs: args.configs.into_iter().collect(),
+        excluded_configs: args.excluded_configs,
+        throttle_bytes_per_second: args.throttle,
+        copies_schemas: schemas.is_some(),
+    };
+
     // A restart with the same flags must work even while the source is down.
     if args.dry_run.is_set() || existing.is_none_or(|status| status.settings != settings) {
         source.check(&admin).await?;
@@ -92,7 +95,7 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
     driver.show_progress("Copying");
     tokio::select! {
         result = Box::pin(ottla_mirror::run(&driver, name, &settings)) => result?,
-        never = Box::pin(follow_schemas(&driver, name, schemas)) => match never {},
+        never = Box::pin(follow_schemas(cx, &driver, name, schemas)) => match never {},
     }
 
     driver.hide_progress();
@@ -106,18 +109,19 @@ async fn check_plan(
     driver: &Driver<'_>,
     name: &str,
     settings: &Settings,
-    schemas: Option<&mut Import>,
+    schemas: Option<&mut Schemas>,
 ) -> Result<()> {
     let mut plan = ottla_mirror::plan(driver, name, settings).await?;
 
     let mut schema_text = "none; pass --source-registry if the records have schemas".to_owned();
-    if let Some(import) = schemas {
-        let planned = import.plan().await?;
+    if let Some(schemas) = schemas {
+        let planned = schemas.plan(cx).await?;
         schema_text = format!(
             "{}, with {} to copy",
             plural(planned.subjects, "subject"),
             plural(planned.missing_versions(), "version")
         );
+        plan.warnings.extend(planned.warning());
         if !planned.conflicts.is_empty() {
             let conflicts = abbreviate(&planned.conflicts);
             plan.blockers
@@ -167,8 +171,8 @@ fn row(topic: &PlannedTopic) -> [Cell; 5] {
 }
 
 /// Copies the schemas for as long as the mirror copies. A failure becomes one of the mirror's problems.
-async fn follow_schemas(driver: &Driver<'_>, name: &str, import: Option<Import>) -> Infallible {
-    let Some(mut import) = import else { return pending().await };
+async fn follow_schemas(cx: &Context, driver: &Driver<'_>, name: &str, schemas: Option<Schemas>) -> Infallible {
+    let Some(mut schemas) = schemas else { return pending().await };
     loop {
         // After a promotion, the subjects belong to this cluster's applications.
         if !ottla_mirror::status(driver, name).await.is_ok_and(|status| status.phase == Phase::Copying) {
@@ -176,11 +180,8 @@ async fn follow_schemas(driver: &Driver<'_>, name: &str, import: Option<Import>)
             continue;
         }
 
-        let result = async {
-            let plan = import.plan().await?;
-            import.apply(&plan).await
-        };
-        driver.schema_problem.replace(result.await.err().map(|error| format!("cannot copy the schemas: {error}")));
+        let result = schemas.copy(cx).await;
+        driver.schema_problem.replace(result.err().map(|error| format!("cannot copy the schemas: {error}")));
         tokio::time::sleep(SCHEMA_INTERVAL).await;
     }
 }

@@ -1,16 +1,14 @@
 //! `ottla mirror status`.
 
-use std::time::Duration;
-
 use clap::Args;
-use ottla_mirror::{Failure, Phase, Problem, Status, TopicStatus};
-use ottla_operations::text::plural;
+use ottla_mirror::{Phase, Status, TopicStatus};
+use ottla_operations::text::{abbreviate, plural};
 
+use super::describe::{describe_lag, describe_overtaking, explain, stale_groups_warning};
 use super::driver::{Driver, parse_name};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
-use crate::output::{Cell, Report, Table, format_age, shell_word};
-use crate::units::format_duration;
+use crate::output::{Cell, Report, Table, format_age};
 
 #[derive(Debug, Args)]
 pub(super) struct StatusArgs {
@@ -27,7 +25,8 @@ pub(super) async fn run(args: StatusArgs, cx: &Context) -> Result<()> {
     cx.print(&report(&status))?;
 
     if status.is_stopped {
-        let hint = format!("repeat its last command: `ottla mirror run {name}` or `ottla mirror promote {name}`");
+        let hint =
+            format!("repeat its last `ottla mirror run {name}` or `ottla mirror promote {name}`, with the same flags");
         return Err(Error::new(Exit::CheckFailed, format!("the mirror {name} has stopped")).hint(hint));
     }
     if status.phase == Phase::Copying && !status.problems.is_empty() {
@@ -58,11 +57,15 @@ async fn list(cx: &Context, driver: &Driver<'_>) -> Result<()> {
 }
 
 pub(super) fn report(status: &Status) -> Report {
-    let groups = match status.groups_read_at {
+    let mut groups = match status.groups_read_at {
         Some(time) => format!("{}, read {}", status.groups, format_age(time.get())),
         None => "not copied yet".to_owned(),
     };
-    let mut report = Report::new("Mirror", [status]).fields([
+    if !status.open_transactions.is_empty() {
+        groups = format!("{groups}; waiting for open transactions in {}", abbreviate(&status.open_transactions));
+    }
+
+    let mut report = Report::new("Mirror", [status]).with_warnings(stale_groups_warning(status)).fields([
         ("Mirror", status.name.clone().into()),
         ("State", state(status)),
         ("Updated", Cell::ago(status.saved_at.get())),
@@ -73,60 +76,6 @@ pub(super) fn report(status: &Status) -> Report {
 
     let problems = Vec::from_iter(status.problems.iter().map(|it| format!("  - {}", explain(it, status.phase))));
     if problems.is_empty() { report } else { report.text(format!("Problems:\n{}", problems.join("\n"))) }
-}
-
-/// Completes a sentence about a mirror.
-pub(super) fn describe_lag(status: &Status) -> String {
-    let Some(lag) = status.lag else { return "has not measured its lag yet".to_owned() };
-    let is_current = status.phase == Phase::Copying && !status.is_stopped && status.problems.is_empty();
-    if !is_current {
-        let age = status.source_seen_at.map_or_else(String::new, |time| format!(" {}", format_age(time.get())));
-        return format!("was {} behind{age}", plural(lag, "record"));
-    }
-
-    match status.remaining_seconds {
-        _ if lag == 0 => "has caught up".to_owned(),
-        Some(seconds) if seconds > 0 => {
-            format!(
-                "is {} behind, with about {} left",
-                plural(lag, "record"),
-                format_duration(Duration::from_secs(seconds))
-            )
-        }
-        Some(_) | None => format!("is {} behind", plural(lag, "record")),
-    }
-}
-
-/// Returns `None` unless the source's retention has overtaken the copy of a topic.
-fn describe_overtaking(topic: &TopicStatus) -> Option<String> {
-    let records = plural(topic.overtaken, "record");
-    (topic.overtaken > 0).then(|| format!("the source deleted {records} before the copy got there"))
-}
-
-/// Like [`describe_overtaking`], with the name of the topic.
-pub(super) fn overtaking_warning(topic: &TopicStatus) -> Option<String> {
-    Some(format!("{}: {}", topic.name, describe_overtaking(topic)?))
-}
-
-/// Returns a problem with what to do about it. Once a promotion has begun, a deleted copy would not be made again.
-pub(super) fn explain(problem: &Problem, phase: Phase) -> String {
-    let (Problem::Failed { topic, failure }, Phase::Copying) = (problem, phase) else { return problem.to_string() };
-
-    let preparation = match failure {
-        Failure::OldFormat { .. } => {
-            "Delete those records in the source, or restart the mirror with --exclude-topic. Then"
-        }
-        Failure::OvertakenByCompaction { .. } => {
-            "If a whole copy takes that long, raise that config. To copy it again,"
-        }
-        Failure::Recreated
-        | Failure::Unrecognizable { .. }
-        | Failure::Truncated { .. }
-        | Failure::OpenTransactions { .. }
-        | Failure::Overlap { .. }
-        | Failure::UnknownOrigin { .. } => "To copy it again as the source has it now,",
-    };
-    format!("{problem}. {preparation} run `ottla topic delete {}` in the destination", shell_word(topic))
 }
 
 fn state(status: &Status) -> Cell {

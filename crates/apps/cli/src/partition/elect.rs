@@ -37,7 +37,9 @@ pub(super) struct ElectArgs {
 pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let selected = match &args.topic {
-        Some(name) => Some(BTreeSet::from_iter(topic::select(&topic::find(cx, name).await?, &args.partitions)?)),
+        Some(name) => {
+            Some(BTreeSet::from_iter(topic::select(&topic::find_with_hidden(cx, name).await?, &args.partitions)?))
+        }
         None => None,
     };
 

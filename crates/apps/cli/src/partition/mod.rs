@@ -124,7 +124,7 @@ struct CancelArgs {
 pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Move(args) => {
-            let partitions = topic::select(&topic::find(cx, &args.topic).await?, &args.partitions)?;
+            let partitions = topic::select(&topic::find_with_hidden(cx, &args.topic).await?, &args.partitions)?;
             let plan = read_layout(cx, Some(partitions)).await?.plan_move(&args.to)?;
 
             // Omit the brokers' loads, which would mislead because they count only the selected partitions.
@@ -238,7 +238,7 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 
     let mut partitions = Vec::new();
     for name in BTreeSet::from_iter(topics) {
-        partitions.extend(topic::find(cx, name).await?.topic_partitions());
+        partitions.extend(topic::find_with_hidden(cx, name).await?.topic_partitions());
     }
     Ok(Some(partitions))
 }

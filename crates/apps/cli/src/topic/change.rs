@@ -98,7 +98,11 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
         }
         Err(_) => {
             let error = Error::new(Exit::Conflict, format!("topic \"{name}\" already exists"));
-            return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint("add --if-not-exists to ignore this error"));
+            let hint = match restore_id(&admin, name).await {
+                Ok(Some(_)) => "it is hidden until its restore or its mirror is finished; see `ottla cluster health`",
+                Ok(None) | Err(_) => "add --if-not-exists to ignore this error",
+            };
+            return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint(hint));
         }
     };
 

@@ -66,6 +66,16 @@ pub(crate) async fn find(cx: &Context, name: &str) -> Result<TopicDescription> {
     find_with(cx, &cx.admin().await?, name).await
 }
 
+/// Like [`find`], but also finds a topic that a restore or a mirror hides. Its replicas can be moved like any others.
+pub(crate) async fn find_with_hidden(cx: &Context, name: &str) -> Result<TopicDescription> {
+    match find(cx, name).await {
+        Err(error) if error.exit() == Exit::NotFound => {
+            cx.admin().await?.metadata_with_hidden_topics().await?.topic(name).cloned().ok_or(error)
+        }
+        result => result,
+    }
+}
+
 async fn find_with(cx: &Context, admin: &Admin, name: &str) -> Result<TopicDescription> {
     match admin.describe_topic(name).await {
         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Err(cx.topic_not_found(name).await),

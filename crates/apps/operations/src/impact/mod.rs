@@ -56,8 +56,20 @@ impl Impact {
     /// Fails if no broker returns the metadata.
     pub async fn of_deletion(admin: &Admin, topics: &[&str]) -> Result<Self> {
         let metadata = admin.metadata().await?;
+        let all = admin.metadata_with_hidden_topics().await?;
         let admin = &admin.limited_to(DETAIL_TIMEOUT);
         let mut impact = Self::default();
+
+        let hidden =
+            Vec::from_iter(topics.iter().filter(|name| all.topic(name).is_some() && metadata.topic(name).is_none()));
+        if !hidden.is_empty() {
+            let names = abbreviate(&hidden);
+            impact.say(format!("This deletes all records that are hidden in {names}. No backup can undo that."));
+            if hidden.len() == topics.len() {
+                return Ok(impact);
+            }
+        }
+
         let topics = topics.iter().filter_map(|name| metadata.topic(name));
         let partitions = Vec::from_iter(topics.flat_map(|topic| topic.topic_partitions()));
         let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;

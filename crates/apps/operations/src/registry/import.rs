@@ -19,11 +19,10 @@ const FIELDS: [&str; 6] = ["id", "schema", "schemaType", "references", "metadata
 /// A subject and a version number.
 type Name = (String, i32);
 
-/// Copies one registry, as often as needed.
+/// Copies one registry into another, as often as needed. Each call may use another server of the destination.
 #[derive(Debug)]
 pub struct Import {
     source: Registry,
-    destination: Registry,
     /// The versions that are known to be in the destination, so that they are not read again.
     copied: BTreeSet<Name>,
 }
@@ -35,8 +34,10 @@ pub struct ImportPlan {
     pub subjects: usize,
     /// The versions that the destination lacks.
     missing: BTreeMap<Name, Version>,
-    /// The versions that are soft-deleted in the source, but not yet in the destination.
+    /// The versions that are deleted in the source, but not yet in the destination.
     deletions: Vec<Name>,
+    /// The versions that only the destination has, and that may be its own, in words.
+    extra: Vec<String>,
     /// The names of the source's subjects.
     names: Vec<String>,
     /// What has another meaning in the destination, in words.
@@ -62,6 +63,17 @@ impl ImportPlan {
     #[must_use]
     pub fn missing_versions(&self) -> usize {
         self.missing.len()
+    }
+
+    /// Returns what the operator should know, although it is no conflict.
+    #[must_use]
+    pub fn warning(&self) -> Option<String> {
+        if self.extra.is_empty() {
+            return None;
+        }
+
+        let versions = crate::text::abbreviate(&self.extra);
+        Some(format!("the source has no {versions}; if it has deleted them, run `ottla schema delete` here too"))
     }
 
     /// Returns the missing versions by id, but each after those that it references.
@@ -91,28 +103,39 @@ impl ImportPlan {
 impl Import {
     /// Prepares to copy `source`, which is only read.
     #[must_use]
-    pub const fn new(source: Registry, destination: Registry) -> Self {
-        Self { source, destination, copied: BTreeSet::new() }
+    pub const fn new(source: Registry) -> Self {
+        Self { source, copied: BTreeSet::new() }
     }
 
     /// Compares the registries.
     ///
     /// # Errors
     /// Either cannot be read.
-    pub async fn plan(&mut self) -> Result<ImportPlan> {
+    pub async fn plan(&mut self, destination: &mut Registry) -> Result<ImportPlan> {
         let names =
             subjects(&mut self.source).await.map_err(|error| error.context("cannot read the source's schemas"))?;
         let mut plan = ImportPlan { subjects: names.len(), ..ImportPlan::default() };
 
-        for subject in &names {
+        // A subject that the source has deleted permanently is no longer listed.
+        let copied_subjects = self.copied.iter().map(|(subject, _)| subject.clone());
+        for subject in &BTreeSet::from_iter(copied_subjects.chain(names.iter().cloned())) {
             let original = versions(&mut self.source, subject).await?;
-            let copy = versions(&mut self.destination, subject).await?;
+            let copy = versions(destination, subject).await?;
+
+            for &number in copy.live.iter().filter(|number| !original.all.contains(number)) {
+                let name = (subject.clone(), number);
+                if self.copied.contains(&name) {
+                    plan.deletions.push(name);
+                } else {
+                    plan.extra.push(format!("version {number} of subject \"{subject}\""));
+                }
+            }
 
             for number in original.all {
                 let name = (subject.clone(), number);
                 let is_present = copy.all.contains(&number);
                 if !(is_present && self.copied.contains(&name)) {
-                    self.compare(&name, is_present, &mut plan).await?;
+                    self.compare(destination, &name, is_present, &mut plan).await?;
                 }
                 if !original.live.contains(&number) && (copy.live.contains(&number) || plan.missing.contains_key(&name))
                 {
@@ -129,7 +152,7 @@ impl Import {
     ///
     /// # Errors
     /// [`ErrorKind::Conflict`] before any change if the plan has conflicts. Otherwise, a request has failed.
-    pub async fn apply(&mut self, plan: &ImportPlan) -> Result<()> {
+    pub async fn apply(&mut self, destination: &mut Registry, plan: &ImportPlan) -> Result<()> {
         if !plan.conflicts.is_empty() {
             let message = "the destination's registry has other schemas with the same ids or versions";
             return Err(Error::new(ErrorKind::Conflict, message).why(crate::text::abbreviate(&plan.conflicts)));
@@ -138,12 +161,12 @@ impl Import {
         let mut changed = BTreeSet::new();
         for name @ (subject, number) in plan.in_order() {
             if changed.insert(subject) {
-                self.set_mode(subject, Some("IMPORT")).await?;
+                set_mode(destination, subject, Some("IMPORT")).await?;
             }
 
             let path = format!("/subjects/{}/versions", escape(subject));
             let body = plan.missing[name].body.to_string().into();
-            let result = self.destination.call::<IgnoredAny>(Method::POST, &path, body).await;
+            let result = destination.call::<IgnoredAny>(Method::POST, &path, body).await;
             result
                 .map_err(|error| error.context(format!("cannot import version {number} of subject \"{subject}\"")))?;
             self.copied.insert(name.clone());
@@ -154,21 +177,32 @@ impl Import {
         deletions.sort_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
         for (subject, number) in deletions {
             if changed.insert(subject) {
-                self.set_mode(subject, Some("IMPORT")).await?;
+                set_mode(destination, subject, Some("IMPORT")).await?;
             }
-            self.destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;
+            destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;
         }
 
-        self.copy_settings(&plan.names).await
+        // These are no longer in the source, so nothing else would end their import.
+        for subject in changed.into_iter().filter(|subject| !plan.names.contains(subject)) {
+            set_mode(destination, subject, None).await?;
+        }
+
+        self.copy_settings(destination, &plan.names).await
     }
 
-    async fn compare(&mut self, name: &Name, is_present: bool, plan: &mut ImportPlan) -> Result<()> {
+    async fn compare(
+        &mut self,
+        destination: &mut Registry,
+        name: &Name,
+        is_present: bool,
+        plan: &mut ImportPlan,
+    ) -> Result<()> {
         let (subject, number) = name;
         let Some(original) = version(&mut self.source, name).await? else { return Ok(()) };
         let id = original.entry.id.ok_or_else(unexpected_response)?;
 
         if is_present {
-            let copy = version(&mut self.destination, name).await?;
+            let copy = version(destination, name).await?;
             if copy.is_some_and(|copy| copy.entry.id == Some(id) && is_same_schema(&copy.entry, &original.entry)) {
                 self.copied.insert(name.clone());
             } else {
@@ -179,55 +213,51 @@ impl Import {
 
         // Each context has its own ids.
         let path = format!("/schemas/ids/{id}?subject={}", escape(subject));
-        match if_found(self.destination.get::<Entry>(&path).await)? {
+        match if_found(destination.get::<Entry>(&path).await)? {
             Some(other) if !is_same_schema(&other, &original.entry) => plan.conflicts.push(format!("id {id}")),
             Some(_) | None => _ = plan.missing.insert(name.clone(), original),
         }
         Ok(())
     }
 
-    /// Gives each subject the config and the mode that it has in the source. The global config belongs to the
-    /// destination, so a subject gets the source's global level as its own if the two differ.
-    async fn copy_settings(&mut self, subjects: &[String]) -> Result<()> {
-        let source_level = self.source.get::<Value>("/config").await?["compatibilityLevel"].take();
-        let own_level = self.destination.get::<Value>("/config").await?["compatibilityLevel"].take();
-
+    /// Gives each subject the config and the mode that it has in the source. The destination keeps its global
+    /// config and those of its contexts, so a subject gets the level that it inherits as its own if the two differ.
+    async fn copy_settings(&mut self, destination: &mut Registry, subjects: &[String]) -> Result<()> {
         for subject in subjects {
             let path = format!("/config/{}", escape(subject));
             let mut config = if_found(self.source.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
-            if source_level != own_level {
-                config.entry("compatibilityLevel").or_insert_with(|| source_level.clone());
+            let level = effective_level(&mut self.source, subject).await?;
+            if level != effective_level(destination, subject).await? {
+                config.insert("compatibilityLevel".to_owned(), level);
             }
 
-            let current = if_found(self.destination.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
+            let current = if_found(destination.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
             if config.iter().any(|(key, value)| !value.is_null() && current.get(key) != Some(value)) {
-                self.set_mode(subject, Some("READWRITE")).await?;
+                set_mode(destination, subject, Some("READWRITE")).await?;
                 if let Some(level) = config.remove("compatibilityLevel") {
                     config.insert("compatibility".to_owned(), level);
                 }
-                self.destination.put::<IgnoredAny>(&path, &config.into()).await?;
+                destination.put::<IgnoredAny>(&path, &config.into()).await?;
             }
 
             // This also ends an import that was interrupted.
             let mode = mode(&mut self.source, subject).await?;
-            if mode != self::mode(&mut self.destination, subject).await? {
-                self.set_mode(subject, mode.as_deref()).await?;
+            if mode != self::mode(destination, subject).await? {
+                set_mode(destination, subject, mode.as_deref()).await?;
             }
         }
 
         Ok(())
     }
+}
 
-    async fn set_mode(&mut self, subject: &str, mode: Option<&str>) -> Result<()> {
-        let path = format!("/mode/{}", escape(subject));
-        let result = match mode {
-            Some(mode) => {
-                self.destination.put::<IgnoredAny>(&format!("{path}?force=true"), &json!({ "mode": mode })).await
-            }
-            None => self.destination.delete(&path).await,
-        };
-        result.map(drop).map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
-    }
+async fn set_mode(destination: &mut Registry, subject: &str, mode: Option<&str>) -> Result<()> {
+    let path = format!("/mode/{}", escape(subject));
+    let result = match mode {
+        Some(mode) => destination.put::<IgnoredAny>(&format!("{path}?force=true"), &json!({ "mode": mode })).await,
+        None => destination.delete(&path).await,
+    };
+    result.map(drop).map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
 }
 
 /// Lists all subjects, including soft-deleted ones. A registry without contexts takes the wildcard for a prefix.
@@ -254,6 +284,17 @@ async fn version(registry: &mut Registry, (subject, number): &Name) -> Result<Op
     let body = Value::Object(fields);
     let entry = serde_json::from_value(body.clone()).map_err(|error| unexpected_response().why(error))?;
     Ok(Some(Version { entry, body }))
+}
+
+/// Returns the compatibility level of a subject, or else of its context or of the registry.
+async fn effective_level(registry: &mut Registry, subject: &str) -> Result<Value> {
+    let path = format!("/config/{}?defaultToGlobal=true", escape(subject));
+    let mut config = match if_found(registry.get::<Value>(&path).await)? {
+        Some(config) => config,
+        // Some registries do not know the parameter.
+        None => registry.get("/config").await?,
+    };
+    Ok(config["compatibilityLevel"].take())
 }
 
 /// Returns a subject's own mode.

@@ -86,7 +86,8 @@ fn run_page(page: &HelpPage) {
 
 /// The fixture is in the source, which has the profile `old`. Unless the page starts the mirror, that is running.
 fn run_mirror_page(page: &HelpPage, examples: &[&str]) {
-    let (source, destination) = (Cluster::own(1), Cluster::own(1));
+    let source = Cluster::own(1);
+    let destination = Cluster::own(1);
     let dir = TempDir::new("examples");
     for command in FIXTURE.into_iter().chain([&*format!("ottla profile set old -b {}", source.bootstrap())]) {
         run(command, &dir, Some(&source));

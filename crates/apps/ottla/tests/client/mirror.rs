@@ -5,8 +5,6 @@ use serde_json::{Value, json};
 use crate::harness::Outcome;
 use crate::testkit::{Cluster, TempDir, exit, wait_until};
 
-const CHECK_FAILED: i32 = 10;
-
 struct Move {
     source: Cluster,
     destination: Cluster,
@@ -94,11 +92,24 @@ fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
     run(&it.destination, "topic create orders").success();
     it.destination.await_topic("orders");
 
-    let error = it.mirror("run shop --topic orders --topic missing").failure(CHECK_FAILED);
+    let error = it.mirror("run shop --topic orders --topic missing").failure(exit::CHECK_FAILED);
     for reason in ["has a topic with this name", "other schemas as id 1", "no topic missing"] {
         assert!(error.contains(reason), "{error}");
     }
     run(&it.destination, "mirror status shop").failure(exit::NOT_FOUND);
+}
+
+/// On one machine, the default address of the destination's registry may well be that of the source's.
+#[test]
+fn schemas_are_copied_only_into_the_registry_of_the_destination() {
+    let it = Move::to(Cluster::own(1));
+    it.register(&it.source, "orders-value", &["a"]);
+    let wrong_registry = format!("--registry {}", it.source.registry().unwrap());
+    assert!(it.mirror(&format!("run shop --dry-run {wrong_registry}")).failure(exit::UNSAFE).contains("belongs to"));
+
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
+    it.await_copy();
+    it.mirror(&format!("promote shop --settle 100ms {wrong_registry}")).failure(exit::UNSAFE);
 }
 
 #[test]

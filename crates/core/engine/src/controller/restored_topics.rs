@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::ToString as _;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::hidden::RESTORE_ID_PREFIX;
 use ottla_protocol::extension::tags::FIRST_EPOCH_TAG;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
@@ -11,7 +12,7 @@ use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use super::Controller;
 use crate::api::ApiError;
 use crate::config::ConfigMap;
-use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID, RESTORE_ID_PREFIX};
+use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::metadata::InternalTopic;
 
 /// Leaves room for the elections and restores that follow.

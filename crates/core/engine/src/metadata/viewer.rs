@@ -1,9 +1,9 @@
 //! Hides a topic from clients while it is being restored (ADR 0028) or mirrored (ADR 0042).
 
+use ottla_protocol::extension::hidden::RESTORE_ID_PREFIX;
 use ottla_protocol::extension::mirror::MirrorId;
 
 use super::Image;
-use crate::config::topic::restore::RESTORE_ID_PREFIX;
 use crate::interface::input::Request;
 
 /// The sender of a request, as far as that decides which topics exist for it. ACLs apply in addition.

@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{DeletedTopic, LogId};
 use ottla_protocol::messages::{
@@ -252,9 +253,13 @@ impl Source {
 /// Returns whether a dynamic config means the same in the new cluster.
 fn is_restored(config: &ConfigRecord) -> bool {
     // Without its restore id, a partial topic would be published as if it were complete.
-    // A mirror's generation must not go back, because its process may still be running.
-    if config.name == RESTORE_ID || config.name == MIRROR_GENERATION {
+    if config.name == RESTORE_ID {
         return true;
+    }
+
+    // A mirror's generation must not go back, because its process may still be running.
+    if config.name == MIRROR_GENERATION {
+        return MirrorId::of_state_topic(&config.resource_name).is_some();
     }
 
     let kind = ResourceType::from_code(config.resource_type).expect("the image has written the record");

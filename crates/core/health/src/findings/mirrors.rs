@@ -109,6 +109,6 @@ impl Finding for RunningMirrors {
 
     fn remedy(&self) -> Remedy {
         Remedy::run("Follow its progress:", self.mirror.command("mirror status"))
-            .then("Once it has caught up, stop the applications and run `ottla mirror promote`.")
+            .then("To switch over, stop the applications and run `ottla mirror promote`.")
     }
 }

@@ -16,8 +16,9 @@ use ottla_protocol::messages::{
     OffsetFetchRequest,
 };
 
-use super::{Client, Metadata};
+use super::Client;
 use crate::error::Result;
+use crate::metadata::Metadata;
 
 /// The first OffsetFetch version that can reject offsets with a pending transactional commit (KIP-447).
 const FIRST_VERSION_WITH_STABLE_OFFSETS: i16 = 7;
@@ -82,8 +83,14 @@ impl Client<'_> {
         Ok(!described.members.is_empty())
     }
 
-    /// Returns a group's positions. With `require_stable`, that fails while a transaction is about to change them.
-    pub(crate) async fn commits(&self, group: &ListedGroup, require_stable: bool) -> Result<Commits> {
+    /// Returns a group's positions in the wanted topics. With `require_stable`, that fails while a transaction is about
+    /// to change one of them.
+    pub(crate) async fn commits(
+        &self,
+        group: &ListedGroup,
+        require_stable: bool,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Result<Commits> {
         let entries = match group.kind {
             GroupKind::Committing => self.committed_offsets(group, require_stable).await?,
             GroupKind::Share => self.start_offsets(group).await?,
@@ -91,6 +98,10 @@ impl Client<'_> {
 
         let mut commits = Commits::new();
         for (partition, (error_code, offset, metadata)) in entries {
+            if !is_wanted(&partition.topic) {
+                continue;
+            }
+
             self.side.check(error_code)?;
             if let Some(offset) = Offset::from_wire(offset) {
                 commits.insert(partition, Commit { offset, metadata: metadata.unwrap_or_default() });

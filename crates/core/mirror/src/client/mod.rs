@@ -16,11 +16,11 @@ use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::NodeId;
 
 pub(crate) use self::groups::{Commits, ListedGroup};
-pub(crate) use self::metadata::{Leader, Metadata, Topic};
 pub(crate) use self::partitions::{FetchLimits, Fetched};
-pub(crate) use self::topics::{Configs, NewTopic, TopicConfigs};
+pub(crate) use self::topics::NewTopic;
 use crate::environment::{Endpoint, Environment};
 use crate::error::{Error, Result, Side};
+use crate::metadata::Metadata;
 
 /// How long a request may take. Together with the requests before it, that must leave time for a mirror's next report.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
@@ -123,7 +123,7 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Returns the error for an item that a response lacks. A throttled fetch has no partitions at all.
+    /// Returns the error for an item that a response lacks.
     fn omitted(&self) -> Error {
         let message = Some("the response is incomplete".to_owned());
         Error::Request { side: self.side, code: ErrorCode::RequestTimedOut, message }

@@ -18,13 +18,17 @@ use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderP
 use ottla_protocol::messages::{DeleteRecordsRequest, FetchRequest, OffsetForLeaderEpochRequest};
 use ottla_protocol::records::EndTxn;
 
-use super::{BROKER_TIMEOUT_MS, Client, Metadata, Results, only};
+use super::{BROKER_TIMEOUT_MS, Client, Results, only};
 use crate::error::Result;
+use crate::metadata::Metadata;
 
 /// The last Fetch version that identifies topics by name.
 const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
 /// How long a leader waits for its followers to delete records, in ms. The copy waits too, and tries again later.
 const TRIM_TIMEOUT_MS: i32 = 1_000;
+
+/// Kafka responds to a throttled fetch without partitions, and so never returns a batch that is too large for the quota.
+const THROTTLED: &str = "a quota throttles the fetch; if that lasts, raise the user's consumer_byte_rate";
 
 /// The limits of the Fetch request to each leader.
 #[derive(Debug, Clone, Copy)]
@@ -116,6 +120,9 @@ impl Client<'_> {
             let request = VersionedRequest::at_most(max_version, request);
             let response = self.call_versioned::<FetchRequest>(leader, request).await?;
             self.side.check(response.error_code)?;
+            if response.responses.is_empty() && response.throttle_time_ms > 0 {
+                self.side.check_with(ErrorCode::ThrottlingQuotaExceeded.code(), Some(THROTTLED))?;
+            }
 
             let names = Names::of(metadata, partitions);
             let topics = response

@@ -18,6 +18,7 @@ use ottla_protocol::messages::{
 
 use super::{BROKER_TIMEOUT_MS, Client};
 use crate::error::Result;
+use crate::metadata::{Configs, TopicConfigs};
 
 /// The `ResourceType` of a topic.
 const TOPIC: i8 = 2;
@@ -29,18 +30,10 @@ const DELETE: i8 = 1;
 /// Keeps a request below the number of records that a controller writes at once.
 const TOPICS_PER_REQUEST: usize = 200;
 
-/// Configs by name.
-pub(crate) type Configs = BTreeMap<String, String>;
+/// The names of configs, each with its new value, or `None` to delete it.
+type ConfigChanges = Vec<(String, Option<String>)>;
 /// The outcome for each topic of a request.
 type ByTopic<V> = BTreeMap<Arc<str>, Result<V>>;
-
-#[derive(Debug, Clone, Default)]
-pub(crate) struct TopicConfigs {
-    /// The topic's own configs.
-    pub(crate) overrides: Configs,
-    /// All its configs, including the cluster's defaults.
-    pub(crate) effective: Configs,
-}
 
 #[derive(Debug, Clone)]
 pub(crate) struct NewTopic {
@@ -88,11 +81,8 @@ impl Client<'_> {
     }
 
     /// Sets each config that has a value, and deletes the others.
-    pub(crate) async fn alter_configs(
-        &self,
-        changes: &BTreeMap<Arc<str>, Vec<(String, Option<String>)>>,
-    ) -> ByTopic<()> {
-        let send = async |topics: &[(&Arc<str>, &Vec<(String, Option<String>)>)]| {
+    pub(crate) async fn alter_configs(&self, changes: &BTreeMap<Arc<str>, ConfigChanges>) -> ByTopic<()> {
+        let send = async |topics: &[(&Arc<str>, &ConfigChanges)]| {
             let config = |(name, value): (String, Option<String>)| {
                 let config_operation = if value.is_some() { SET } else { DELETE };
                 AlterableConfig { name, config_operation, value, ..Default::default() }

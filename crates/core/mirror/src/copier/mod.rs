@@ -24,10 +24,11 @@ use ottla_protocol::extension::hidden::Chunk;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 
 use self::obstacles::{Obstacles, Task};
-use crate::client::{Client, Leader, Metadata, RETRY_BACKOFF};
+use crate::client::{Client, RETRY_BACKOFF};
 use crate::configs::Defaults;
 use crate::error::{Error, Result};
-use crate::groups::GroupCopier;
+use crate::groups::{Arrival, GroupCopier};
+use crate::metadata::{Leader, Metadata};
 use crate::state::{Failure, State};
 use crate::state_topic::Writer;
 
@@ -154,9 +155,14 @@ impl<'a> Copier<'a> {
             return Ok(());
         }
 
-        let has_arrived = self.groups.has_arrived(self.writer.client(), &self.copies, &self.state, &self.active).await;
-        let mut result = Ok(());
-        if has_arrived {
+        let arrival = self.groups.check_arrival(self.writer.client(), &self.copies, &self.state, &self.active).await;
+        self.state.open_transactions = match &arrival {
+            Arrival::OpenTransactions(topics) => topics.iter().cloned().collect(),
+            Arrival::Pending | Arrival::Complete => Vec::new(),
+        };
+
+        let mut result = self.groups.check_wait(self.now(), &self.state);
+        if arrival == Arrival::Complete {
             // A forced promotion relies on the saved ends to cover all commits.
             self.save().await?;
             let is_first = self.state.groups_read_at.is_none();

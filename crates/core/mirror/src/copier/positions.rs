@@ -13,9 +13,10 @@ use ottla_protocol::records::{BatchHeader, parse_header};
 use super::obstacles::Task;
 use super::{Copier, Cursor};
 use crate::batches::is_thinned;
-use crate::client::{CONCURRENT_REQUESTS, FetchLimits, Metadata};
+use crate::client::{CONCURRENT_REQUESTS, FetchLimits};
 use crate::error::{Result, Side};
 use crate::log::LogReader;
+use crate::metadata::Metadata;
 use crate::state::Failure;
 
 /// What is known about the source's log before the end of the copy.

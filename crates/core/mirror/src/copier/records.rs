@@ -12,8 +12,9 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use super::obstacles::Task;
 use super::{Copier, Cursor};
 use crate::batches::{Converted, Unusable, abort_and_pad, convert};
-use crate::client::{FetchLimits, Fetched, Metadata, Results, only};
+use crate::client::{FetchLimits, Fetched, Results, only};
 use crate::error::{Error, Result};
+use crate::metadata::Metadata;
 use crate::state::Failure;
 
 /// How much a round fetches from all brokers together.
@@ -55,7 +56,8 @@ impl Copier<'_> {
     pub(super) async fn trim(&mut self) {
         let mut starts = BTreeMap::new();
         for (partition, cursor) in &self.cursors {
-            if let Some(state) = self.state.partition(partition).filter(|_| self.is_active(partition))
+            if self.is_active(partition)
+                && let Some(state) = self.state.partition(partition)
                 && cursor.trimmed_to < state.source_start
                 && state.source_start <= state.end
             {
@@ -307,8 +309,10 @@ impl Copier<'_> {
             return Ok(Some(Failure::OpenTransactions { partition: partition.partition.get() }));
         }
 
+        // The log may start inside the next batch, whose first records are then copied only to be deleted.
+        let log_start = self.cursors[partition].skip_to.unwrap_or(gap_end);
         let state = self.state.partition_mut(partition);
-        state.overtaken_offsets += gap_end.distance_from(next.max(state.first_source_start.unwrap_or(gap_end)));
+        state.overtaken_offsets += log_start.distance_from(next.max(state.first_source_start.unwrap_or(log_start)));
         if !chunk.batches.is_empty() {
             state.begin_epoch(next, None);
             self.cursor_mut(partition).push(chunk);
@@ -363,7 +367,7 @@ mod tests {
     use ottla_protocol::ids::{NodeId, TopicId};
 
     use super::*;
-    use crate::client::{Leader, Topic};
+    use crate::metadata::{Leader, Topic};
 
     #[test]
     fn what_has_queued_up_is_appended_in_requests_of_a_bounded_size() {

@@ -8,9 +8,9 @@ use ottla_protocol::ErrorCode;
 
 use super::obstacles::Task;
 use super::{CONFIG_INTERVAL, Copier};
-use crate::client::{Metadata, Topic};
 use crate::configs::{changes, new_topic, tombstone_retention_ms};
 use crate::error::Error;
+use crate::metadata::{Metadata, Topic};
 use crate::plan::NAME_IS_TAKEN;
 use crate::state::{Failure, PartitionState, TopicState};
 
@@ -75,12 +75,13 @@ impl Copier<'_> {
         }
 
         let state = self.state.topics.get_mut(name).expect("the copy has begun");
-        if state.failure.is_some() {
+        if is_recreated(state, source) && state.failure != Some(Failure::Recreated) {
+            // A request by name may have met the new topic first, and taken it for a truncated one.
+            state.failure = None;
+            self.fail(name, Failure::Recreated);
             return false;
         }
-
-        if is_recreated(state, source) {
-            self.fail(name, Failure::Recreated);
+        if state.failure.is_some() {
             return false;
         }
 
@@ -173,8 +174,6 @@ impl Copier<'_> {
 
 /// Without topic ids, only a lower number of partitions shows here that a topic is new. Its logs are checked later.
 fn is_recreated(state: &TopicState, source: &Topic) -> bool {
-    if state.source_id.is_zero() || source.id.is_zero() {
-        return source.leaders.len() < state.partitions.len();
-    }
-    state.source_id != source.id
+    let lacks_ids = state.source_id.is_zero() || source.id.is_zero();
+    state.has_other_source(source.id) || (lacks_ids && source.leaders.len() < state.partitions.len())
 }

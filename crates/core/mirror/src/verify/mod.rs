@@ -2,7 +2,7 @@
 
 mod survivors;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -44,6 +44,8 @@ pub enum Difference {
     Unequal(Offset),
     /// The copy has a record that the source has not, and no later record replaces it.
     Extra(Offset),
+    /// The source does not list the partition.
+    NoSource,
     /// The source has received records from here on, after the promotion.
     WrittenAfterPromotion(Offset),
 }
@@ -59,7 +61,8 @@ pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicP
     let reader = Reader::new(env, name);
     let state = reader.state().await?;
     let source = Client::source(env);
-    state.check_source(&source.retry(async || source.metadata().await).await?)?;
+    let metadata = source.retry(async || source.metadata().await).await?;
+    state.check_source(&metadata)?;
 
     if state.phase == Phase::Promoted {
         return compare_ends(&source, &state).await;
@@ -67,8 +70,13 @@ pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicP
     state.check_is_copying(name)?;
 
     let partitions = Vec::from_iter(state.partitions().map(|(partition, _)| partition));
+    let originals = BTreeSet::from_iter(metadata.all_partitions());
     let total = state.partitions().map(|(_, state)| state.end.distance_from(state.source_start)).sum();
     let comparisons = stream::iter(partitions).map(async |partition| {
+        if !originals.contains(&partition) {
+            return Ok((partition, Comparison::default().with(Difference::NoSource)));
+        }
+
         // The copy's end comes first, so that the source's end is not below it.
         let copy = LogReader::open(&reader.client, &partition).await?;
         let original = LogReader::open(&source, &partition).await?;
@@ -147,13 +155,22 @@ async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<Top
     let read = async || {
         // The operator may have deleted old topics by now.
         let mut metadata = source.metadata().await?;
-        metadata.topics.retain(|name, _| state.topics.contains_key(name));
-        all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)
+        metadata.topics.retain(|name, topic| state.covers(name, topic));
+        Ok((all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)?, metadata))
     };
+    let (ends, metadata) = source.retry(read).await?;
 
     let mut comparisons = BTreeMap::new();
-    for (partition, end) in source.retry(read).await? {
-        let copied = state.partition(&partition).map_or(Offset::ZERO, |state| state.end);
+    for (partition, end) in ends {
+        // The records of a failed copy, or of another topic with the same name, say nothing about the source's.
+        let source_id = metadata.log(&partition).topic_id;
+        let copy = state.topics.get(&partition.topic);
+        let is_same_log = copy.is_some_and(|copy| copy.failure.is_none() && !copy.has_other_source(source_id));
+
+        let copied = match state.partition(&partition) {
+            Some(copy) if is_same_log => copy.end,
+            Some(_) | None => Offset::ZERO,
+        };
         let difference = (end > copied).then_some(Difference::WrittenAfterPromotion(copied));
         comparisons
             .insert(partition, Comparison { lag: end.distance_from(copied), difference, ..Comparison::default() });
@@ -174,8 +191,9 @@ impl fmt::Display for Difference {
             Self::Missing(offset) => write!(f, "the copy lacks the record at offset {offset}"),
             Self::Unequal(offset) => write!(f, "the records at offset {offset} differ"),
             Self::Extra(offset) => write!(f, "the copy has a record at offset {offset} that the source has not"),
+            Self::NoSource => write!(f, "the source no longer lists it, so the copy may be the last one"),
             Self::WrittenAfterPromotion(offset) => {
-                write!(f, "the source has records from offset {offset} on that were not copied before the promotion")
+                write!(f, "the source has records from offset {offset} on that the copy may lack")
             }
         }
     }

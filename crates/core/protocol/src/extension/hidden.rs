@@ -11,6 +11,9 @@ use crate::messages::offset_commit_request::{OffsetCommitRequestPartition, Offse
 use crate::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use crate::messages::{OffsetCommitRequest, ProduceRequest};
 
+/// The start of every restore's client id.
+pub const RESTORE_ID_PREFIX: &str = "ottla-restore:";
+
 /// The batches of one append.
 #[derive(Debug, Clone, Default)]
 pub struct Chunk {

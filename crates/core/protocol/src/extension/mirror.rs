@@ -2,7 +2,7 @@
 //!
 //! A mirror is a restore whose topics all have the restore id `ottla-restore:mirror:NAME`. One of them holds its state.
 //! A process that writes adds a generation to its client id, and sees the topics only while the state topic has that
-//! generation in [`MIRROR_GENERATION`]. So one metadata record fences it in all partitions.
+//! generation in `ottla.mirror.generation`. So one metadata record fences it in all partitions.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,9 +11,7 @@ use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[cfg(doc)]
-use crate::config::topic::restore::MIRROR_GENERATION;
-use crate::config::topic::restore::RESTORE_ID_PREFIX;
+use super::hidden::RESTORE_ID_PREFIX;
 use crate::ids::PartitionName;
 
 /// Follows [`RESTORE_ID_PREFIX`] in the ids of a mirror.

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 use super::compression::{DecompressError, Decompressor, decompress};
-use super::control::{ControlType, TransactionResult};
 use super::crc32c;
 use super::header::{BatchError, BatchHeader, CHECKSUMMED_FROM, HEADER_BYTES, parse_header};
 use super::record::RecordIter;
@@ -102,16 +101,6 @@ impl<'a> BatchView<'a> {
             ScanError::Decompress(error) => error.to_string(),
             ScanError::Record(error) => error.to_string(),
         })
-    }
-
-    /// Returns how the batch ends its producer's transaction, or `None` if it is not a marker.
-    #[must_use]
-    pub fn transaction_result(&self) -> Option<TransactionResult> {
-        if !self.header.attributes.is_control() {
-            return None;
-        }
-        let record = self.records()?.next()?.ok()?;
-        TransactionResult::of_marker(ControlType::from_key(record.key?)?)
     }
 
     /// Iterates over the records. Returns `None` if the batch is compressed.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::build::{BatchBuilder, NewRecord};
-use super::{Compression, ProducerBatch};
+use super::{BatchView, Compression, ProducerBatch};
 use crate::ids::{ProducerEpoch, ProducerId, Timestamp};
 
 const KEY_VERSION: i16 = 0;
@@ -135,6 +135,18 @@ pub struct EndTxn {
     pub coordinator_epoch: i32,
     /// The marker's timestamp.
     pub timestamp: Timestamp,
+}
+
+impl BatchView<'_> {
+    /// Returns how the batch ends its producer's transaction, or `None` if it is not a marker.
+    #[must_use]
+    pub fn transaction_result(&self) -> Option<TransactionResult> {
+        if !self.header().attributes.is_control() {
+            return None;
+        }
+        let record = self.records()?.next()?.ok()?;
+        TransactionResult::of_marker(ControlType::from_key(record.key?)?)
+    }
 }
 
 #[cfg(test)]

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
-use ottla_engine::config::topic::restore::RESTORE_ID_PREFIX;
 use ottla_engine::config::{ConfigMap, NodeConfig, Owner, Scope};
 use ottla_engine::metadata::{
     ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, cleanup_configs,
 };
 use ottla_engine::restore::Source;
+use ottla_protocol::extension::hidden::RESTORE_ID_PREFIX;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::crc32c;

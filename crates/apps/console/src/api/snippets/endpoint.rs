@@ -82,7 +82,7 @@ impl Endpoint {
         let protocol = get("security.protocol").and_then(SecurityProtocol::from_name);
         let protocol = protocol.unwrap_or(SecurityProtocol::Plaintext);
         let mechanism = get("sasl.mechanism").or_else(|| get("sasl.mechanisms"));
-        let mechanism = mechanism.and_then(Mechanism::from_name).filter(|_| protocol.uses_sasl());
+        let mechanism = if protocol.uses_sasl() { mechanism.and_then(Mechanism::from_name) } else { None };
 
         Self {
             name: remote.clients.bootstrap.clone(),

@@ -77,7 +77,11 @@ impl FetchRequester {
             is_impostor,
             is_repair,
             rack: core::mem::take(&mut body.rack_id),
-            restore_id: request.client_id.as_deref().filter(|_| Viewer::of(request).is_restore()).map(String::from),
+            restore_id: if Viewer::of(request).is_restore() {
+                request.client_id.as_deref().map(String::from)
+            } else {
+                None
+            },
         }
     }
 

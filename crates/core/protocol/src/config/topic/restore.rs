@@ -5,8 +5,6 @@ use super::{Any, ConfigKey, Long, Nothing, Operation, String, key};
 /// The topic config that hides a topic until its restore is complete. Its value is the restore's client id. Setting it
 /// to the topic's id removes it, and so publishes the topic.
 pub const RESTORE_ID: &str = "ottla.restore.id";
-/// The start of every restore's client id.
-pub const RESTORE_ID_PREFIX: &str = "ottla-restore:";
 
 /// The config of a mirror's state topic that names the one process which may write to its topics. It only increases.
 pub const MIRROR_GENERATION: &str = "ottla.mirror.generation";

@@ -224,7 +224,7 @@ fn find_difference(source: &Log, copy: &Log, is_compacted: bool) -> Option<Strin
 
 fn decode(batch: &BatchView<'_>) -> Vec<(i64, Entry)> {
     let header = batch.header();
-    let producer = header.producer_id.filter(|_| header.attributes.is_transactional());
+    let producer = if header.attributes.is_transactional() { header.producer_id } else { None };
     let records =
         batch.records().expect("the workload does not compress").map(|record| record.expect("a log has valid records"));
 

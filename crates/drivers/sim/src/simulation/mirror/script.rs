@@ -269,7 +269,7 @@ impl Mirroring {
             let topic = &*partition.topic;
             let may_differ =
                 self.facts.recreated.contains(topic) || (topic == COMPACTED && self.facts.has_short_tombstones);
-            if let Some(difference) = comparison.difference.filter(|_| !may_differ) {
+            if !may_differ && let Some(difference) = comparison.difference {
                 return Err(self.testbed.anomaly("false-alarm", format_args!("{partition}: {difference}")));
             }
         }

@@ -232,8 +232,10 @@ impl Testbed {
     }
 
     fn deliver(&mut self, call: Call) {
-        let is_lost = call.cluster == SOURCE && self.is_source_lost;
-        let Some(machine) = self.route(&call).filter(|_| !is_lost) else { return self.break_connection(call.reply) };
+        if call.cluster == SOURCE && self.is_source_lost {
+            return self.break_connection(call.reply);
+        }
+        let Some(machine) = self.route(&call) else { return self.break_connection(call.reply) };
 
         let supported = ListenerType::Broker.supported_versions(call.request.api()).expect("a broker serves the API");
         let version = call.request.max_version().min(*supported.end());

@@ -39,7 +39,13 @@ pub(super) struct Call {
 
 /// The place for a response, or for `None` if the connection breaks. A timer is a reply without a response.
 #[derive(Clone, Default)]
-pub(super) struct Reply(Rc<RefCell<(Option<Option<ResponseBody>>, Option<Waker>)>>);
+pub(super) struct Reply(Rc<RefCell<Slot>>);
+
+#[derive(Default)]
+struct Slot {
+    outcome: Option<Option<ResponseBody>>,
+    waker: Option<Waker>,
+}
 
 /// Collects what the tasks wait for.
 pub(super) struct Transport {
@@ -53,8 +59,8 @@ pub(super) struct Transport {
 impl Reply {
     pub(super) fn complete(&self, response: Option<ResponseBody>) {
         let mut slot = self.0.borrow_mut();
-        slot.0 = Some(response);
-        if let Some(waker) = slot.1.take() {
+        slot.outcome = Some(response);
+        if let Some(waker) = slot.waker.take() {
             waker.wake();
         }
     }
@@ -67,8 +73,8 @@ impl Reply {
     fn wait(self) -> impl Future<Output = Option<ResponseBody>> {
         poll_fn(move |cx| {
             let mut slot = self.0.borrow_mut();
-            slot.1 = Some(cx.waker().clone());
-            slot.0.take().map_or(Poll::Pending, Poll::Ready)
+            slot.waker = Some(cx.waker().clone());
+            slot.outcome.take().map_or(Poll::Pending, Poll::Ready)
         })
     }
 }

@@ -131,9 +131,13 @@ impl Transport {
             self.think(500).await;
         }
 
-        let (producer_id, producer_epoch, committed) = (init.producer_id, init.producer_epoch, self.below(3) > 0);
-        let end =
-            EndTxnRequest { transactional_id: id.into(), producer_id, producer_epoch, committed, ..Default::default() };
+        let end = EndTxnRequest {
+            transactional_id: id.into(),
+            producer_id: init.producer_id,
+            producer_epoch: init.producer_epoch,
+            committed: self.below(3) > 0,
+            ..Default::default()
+        };
         self.request(SOURCE, coordinator, 3, end).await.map(drop)
     }
 

@@ -9,21 +9,21 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 
 #[derive(Debug, Clone, Copy, Args)]
-pub(super) struct RegistryArgs {
+pub(crate) struct RegistryArgs {
     /// Accept that the registry of --registry keeps its schemas in another Kafka cluster.
     #[arg(long)]
     shared_registry: bool,
 }
 
 /// The cluster, and its registry if the command uses it. `Display` names both.
-pub(super) struct Endpoints {
+pub(crate) struct Endpoints {
     bootstrap: String,
     cluster_id: Option<String>,
     registry_url: Option<String>,
 }
 
 impl Endpoints {
-    pub(super) async fn of_cluster(cx: &Context) -> Result<Self> {
+    pub(crate) async fn of_cluster(cx: &Context) -> Result<Self> {
         let cluster_id = cx.admin().await?.describe_cluster().await?.cluster_id;
         Ok(Self { bootstrap: cx.connection()?.bootstrap().to_owned(), cluster_id, registry_url: None })
     }
@@ -32,7 +32,7 @@ impl Endpoints {
     ///
     /// # Errors
     /// [`Exit::Unsafe`] if it may belong to another cluster, and [`Exit::CannotConnect`] if there is none.
-    pub(super) async fn add_registry(&mut self, args: RegistryArgs, cx: &Context) -> Result<Registry> {
+    pub(crate) async fn add_registry(&mut self, args: RegistryArgs, cx: &Context) -> Result<Registry> {
         let is_named = cx.connection()?.registry().is_some();
         let mut registry = crate::registry::locate(cx.connection()?, cx.timeout())?;
         let owner = registry.cluster_id().await?;
