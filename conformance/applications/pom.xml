@@ -96,6 +96,30 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- Flink's format supplies Confluent's registry client, which Maven Central has in no other form. -->
+    <profile>
+      <id>streams-avro</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-streams</artifactId>
+          <version>4.4.0</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.flink</groupId>
+          <artifactId>flink-core</artifactId>
+          <version>${flink-avro.version}</version>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.flink</groupId>
+          <artifactId>flink-sql-avro-confluent-registry</artifactId>
+          <version>${flink-avro.version}</version>
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
     <profile>
       <id>connect</id>
       <dependencies>

@@ -160,6 +160,11 @@ fn disasters(workspace: &Workspace) -> Result<()> {
     workspace.command(workspace.test_binary()?, &args).run()
 }
 
+fn mirrors(workspace: &Workspace) -> Result<()> {
+    let args = ["sim", "sweep", "--mirrors", "--seeds", "2000", "--from", &fresh_seed()?.to_string()];
+    workspace.command(workspace.test_binary()?, &args).run()
+}
+
 /// Derives a first seed from the clock, so that every soak run covers new seeds.
 fn fresh_seed() -> Result<u64> {
     let first_seed = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() * 10_000;

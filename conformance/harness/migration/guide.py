@@ -9,12 +9,13 @@ from .. import brokers
 from ..cluster.nodes import ClusterFailure
 from ..paths import ROOT
 
+PAGES = ["migrate.md", "migrate-machines.md", "mirror.md"]
 BLOCK = re.compile(r"^( *)```\w+\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
 
 
 def blocks(title):
     """Returns the code blocks of the section with this title. Callers unpack them, so a new block fails the test."""
-    text = "".join(page.read_text() for page in sorted((ROOT / "docs" / "operate").glob("migrate*.md")))
+    text = "".join((ROOT / "docs" / "operate" / page).read_text() for page in PAGES)
     sections = re.split(r"^##? (.*)\n", text, flags=re.MULTILINE)
     return [textwrap.dedent(block).strip() for _, block in BLOCK.findall(sections[sections.index(title) + 1])]
 

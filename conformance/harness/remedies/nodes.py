@@ -60,6 +60,12 @@ class DrillCluster(nodes.Cluster):
     def listener_settings(self, node):
         return {"ottla.http.listener": f"{node.host}:{node.http_port}"}
 
+    def fix_registry_port(self):
+        """Gives the first broker's schema registry a fixed port, and returns its URL. Call this before `start`."""
+        node, address = self.brokers[0], f"127.0.0.1:{free_port()}"
+        node.configure(node.properties | {"ottla.registry.listener": address})
+        return f"http://{address}"
+
     def start(self):
         for node in self.nodes:
             node.start()

@@ -1,0 +1,77 @@
+"""A copy can last for days, during which both clusters are operated as usual."""
+
+import json
+
+import pytest
+
+from harness.paths import wait_until
+from harness.remedies.mirror import TOPIC, Mirror
+from harness.remedies.nodes import DrillCluster
+
+pytestmark = [pytest.mark.migration, pytest.mark.soak]
+
+PROMPT_HEALING = {
+    "ottla.balancer.mode": "on",
+    "ottla.balancer.node.timeout.ms": 3000,
+    "ottla.balancer.interval.ms": 200,
+    # The nodes share one volume, so no move could relieve it.
+    "ottla.balancer.max.disk.percent": 100,
+}
+
+
+def start_destination(directory, cleanup, *args, **options):
+    cluster = DrillCluster(directory / "destination", *args, **options)
+    cleanup.callback(cluster.kill_all)
+    cluster.start()
+    return cluster
+
+
+def has_replicas(cluster, node):
+    brokers = json.loads(cluster.ottla("broker", "list", "--quiet", "--output", "json"))["items"]
+    return any(broker["id"] == node.number and broker["replicas"] > 0 for broker in brokers)
+
+
+def test_mirror_outlives_all_its_brokers(directory, cleanup):
+    """One broker loses its disk, one is removed, and self-healing replaces the third."""
+    cluster = start_destination(directory, cleanup, 3, PROMPT_HEALING, controllers=1)
+    first, second, third = cluster.brokers
+    mirror = Mirror(directory, cleanup, cluster)
+    mirror.start()
+    mirror.await_copy()
+
+    first.kill()
+    first.lose_disk()
+    mirror.produce()
+    mirror.await_copy()
+    first.start()
+
+    cluster.join()
+    wait_until(lambda: has_replicas(cluster, cluster.brokers[-1]), "the new broker stays empty", interval=0.5)
+    cluster.ottla("partition", "status", "--wait")
+
+    mirror.produce()
+    second.is_up = False  # it stops by itself
+    cluster.ottla("broker", "remove", second.number, "--yes")
+    mirror.await_copy()
+
+    cluster.join()
+    third.kill()
+    mirror.produce()
+    wait_until(lambda: not has_replicas(cluster, third), "the dead broker keeps its replicas", interval=0.5)
+
+    mirror.promote()
+
+
+def test_mirror_copies_tiered_records(directory, cleanup):
+    (bucket := directory / "bucket").mkdir()
+    settings = {"ottla.remote.storage.url": bucket, "log.retention.check.interval.ms": 200}
+    configs = ["-c", "remote.storage.enable=true", "-c", "segment.bytes=1MiB", "-c", "local.retention.bytes=1"]
+    mirror = Mirror(directory, cleanup, start_destination(directory, cleanup), settings, configs)
+    mirror.produce(100_000)
+
+    (source,) = mirror.source.nodes
+    wait_until(lambda: not list(source.data.glob(f"{TOPIC}-*/{0:020}.log")), "the first segments stay local")
+
+    mirror.start()
+    mirror.await_copy()
+    mirror.promote()
