@@ -161,6 +161,20 @@ test("on a phone, no table scrolls sideways, and the current section is in view"
   }
 });
 
+test("a long name is shown in full, within the height of a row", async ({ page, cluster }) => {
+  const name = "prod.analytics.inventory-reservations.v1.dead-letter";
+  await cluster.ottla(["topic", "create", name]);
+  await page.goto("topics");
+
+  const link = page.getByRole("link", { name, exact: true });
+  await expect(link).toHaveText(name);
+  for (const line of await link.locator("span").all())
+    expect(await line.evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
+
+  // The table computes the positions of its rows from this height.
+  await expect(page.getByRole("row").filter({ has: link })).toHaveCSS("height", "36px");
+});
+
 test("sample traffic starts with one click, and another removes all that it has created", async ({ page }) => {
   // The shared node must stay without topics, and the groups leave an internal one behind.
   const node = await startNode();

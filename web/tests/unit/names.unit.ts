@@ -1,5 +1,5 @@
 import { expect, test } from "@playwright/test";
-import { sharedEndings } from "../../src/console/ui/shared-endings";
+import { splitName } from "../../src/console/ui/split-name";
 import { fitDistinctName, fitName } from "../../src/marks/measure";
 
 // Without a browser, every character is 8 pixels wide.
@@ -10,10 +10,11 @@ test("a shortened name keeps its end", () => {
   expect(fitName("analytics-12", 8 * 8, "label")).toBe("analy…12");
 });
 
-test("names that end alike are marked with the length of that ending", () => {
-  const ending = ".commerce.svc.cluster.local,O=Example";
-  const names = [`User:CN=billing${ending}`, `User:CN=checkout${ending}`, `User:CN=billing${ending}`, "User:ann"];
-  expect([...sharedEndings(names)]).toEqual(names.slice(0, 2).map((name) => [name, ending.length]));
+test("a long name is split near its middle, between words if possible", () => {
+  expect(splitName("orders")).toEqual(["orders", ""]);
+  expect(splitName("prod.commerce.orders.v2.retry")).toEqual(["prod.commerce.", "orders.v2.retry"]);
+  expect(splitName("a.bcdefghijklmnopqrs")).toEqual(["a.bcdefghi", "jklmnopqrs"]);
+  expect(splitName("🦦".repeat(13))).toEqual(["🦦".repeat(7), "🦦".repeat(6)]);
 });
 
 test("names that differ only in the middle are shown from there", () => {

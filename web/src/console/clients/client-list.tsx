@@ -82,7 +82,7 @@ function listColumn(
   return {
     name,
     width,
-    cell: ({ client }) => <Name name={textOf(client) ?? "—"} suffixLength={6} />,
+    cell: ({ client }) => <Name name={textOf(client) ?? "—"} />,
     sortBy: ({ client }) => textOf(client),
   };
 }

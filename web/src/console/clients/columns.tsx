@@ -4,17 +4,13 @@ import type { Client, ClientError, ConsumedTopic, ProducedTopic } from "../api/s
 import { ago, byteRate, bytes, compact } from "../format";
 import { numberColumn, secondary, textColumn } from "../ui/columns";
 import { Name } from "../ui/name";
-import { isNarrow } from "../ui/narrow";
 import type { Column } from "../ui/table";
 import { clientHref, clientName, userName } from "./model";
 
 export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
   {
     name: "Client id",
-    // A pod's name and a counter usually end the id, and tell the instances of an application apart.
-    cell: ({ client }) => (
-      <Name name={clientName(client)} href={clientHref(client)} suffixLength={isNarrow.value ? 16 : 20} />
-    ),
+    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} />,
     sortBy: ({ client }) => client.client_id,
   },
   ...secondary<{ client: Client }>(textColumn("User", 112, ({ client }) => userName(client))),

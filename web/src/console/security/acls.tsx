@@ -13,18 +13,18 @@ const COLUMNS: Column<Acl>[] = [
   nameColumn("Principal", (acl) => acl.principal),
   {
     name: "Permission",
-    width: 110,
+    width: 100,
     cell: ({ permission }) => <span class={permission === "DENY" ? "tag bad" : "tag"}>{labelOf(permission)}</span>,
     sortBy: (acl) => acl.permission,
   },
   textColumn("Operation", 130, (acl) => labelOf(acl.operation)),
   textColumn("Resource type", 130, (acl) => labelOf(acl.resource_type)),
   nameColumn("Resource", (acl) => acl.resource_name),
-  textColumn("Pattern", 86, (acl) => labelOf(acl.pattern_type)),
+  textColumn("Pattern", 76, (acl) => labelOf(acl.pattern_type)),
   textColumn("Host", 110, (acl) => acl.host),
   {
     name: "Actions",
-    width: 92,
+    width: 90,
     isNumeric: true,
     cell: (acl) => (
       <ChangeButton appearance="small danger" dialog={<DeleteAcl acl={acl} />}>

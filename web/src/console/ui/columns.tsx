@@ -2,7 +2,6 @@
 
 import { number } from "../../text/format";
 import { Name } from "./name";
-import { sharedEndings } from "./shared-endings";
 import type { Column } from "./table";
 
 /** A sortable column of numbers. */
@@ -30,12 +29,7 @@ export function nameColumn<Row>(
   nameOf: (row: Row) => string,
   hrefOf?: (name: string) => string,
 ): Column<Row> {
-  const endings = new WeakMap<readonly Row[], Map<string, number>>();
-  const cell = (row: Row, rows: readonly Row[]) => {
-    const shared = endings.get(rows) ?? sharedEndings(rows.map(nameOf));
-    endings.set(rows, shared);
-    return <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} sharedLength={shared.get(nameOf(row))} />;
-  };
+  const cell = (row: Row) => <Name name={nameOf(row)} href={hrefOf?.(nameOf(row))} />;
   return { name, sortBy: nameOf, cell };
 }
 

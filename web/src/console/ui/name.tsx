@@ -1,30 +1,22 @@
-import { SUFFIX_LENGTH } from "./shared-endings";
+import { splitName } from "./split-name";
 
-/** A name of up to this many characters fits in any column. */
-const SHORT_NAME_LENGTH = 12;
-
-interface NameProps {
-  name: string;
-  href?: string;
-  /** How many characters at the end stay visible, up to half of the name. */
-  suffixLength?: number;
-  /** How many characters at the end do not distinguish the name. They are cut off first. */
-  sharedLength?: number;
-}
-
-/** A name on one line. A long name is shortened in the middle, because related names usually differ at the end. */
-export function Name({ name, href, suffixLength = SUFFIX_LENGTH, sharedLength = 0 }: NameProps) {
-  const characters = [...name];
-  const shared = characters.splice(Math.max(1, characters.length - sharedLength)).join("");
-  const kept = Math.min(suffixLength, Math.floor(characters.length / 2));
-  const suffix = characters.length > SHORT_NAME_LENGTH ? characters.splice(-kept).join("") : "";
+/**
+ * A name that wraps onto a second line if it does not fit, because related names can differ anywhere. If two lines are
+ * not enough, it is shortened in the middle.
+ */
+export function Name({ name, href }: { name: string; href?: string }) {
+  const [start, end] = splitName(name);
   const parts = (
     <>
-      <span>{characters.join("")}</span>
-      {suffix && <span>{suffix}</span>}
-      {shared && <span class="shared">{shared}</span>}
+      <span>{start}</span>
+      {end && (
+        <span class="name-end">
+          <bdi dir="ltr">{end}</bdi>
+        </span>
+      )}
     </>
   );
+
   return href === undefined ? (
     <span class="entity-name" title={name}>
       {parts}

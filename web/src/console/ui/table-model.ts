@@ -12,11 +12,10 @@ import { useMemo } from "preact/hooks";
 
 type SortValue = string | number | bigint | null | undefined;
 
-/** A column of a `Table`. Cells have one line, and are truncated if they do not fit. */
+/** A column of a `Table`. Cells are truncated if they do not fit. They have one line, but a `Name` may take two. */
 export interface Column<Row> {
   name: string;
-  /** `rows` are all rows of the table. */
-  cell(row: Row, rows: readonly Row[]): ComponentChildren;
+  cell(row: Row): ComponentChildren;
   /** Makes the column sortable. Unknown values sort last in both directions. */
   sortBy?(row: Row): SortValue;
   /** In pixels. Columns without a width share the remaining space. */

@@ -126,7 +126,7 @@ export function Table<Row>(props: TableProps<Row>) {
               >
                 {columns.map((column) => (
                   <Cell
-                    content={column.cell(row, props.rows)}
+                    content={column.cell(row)}
                     isNumeric={column.isNumeric}
                     label={isStacked ? column.name : undefined}
                   />

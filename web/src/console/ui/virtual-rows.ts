@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 /** The height of a table's row, unless it is stacked. It must match `table.css`. */
 export const ROW_HEIGHT_PX = 36;
 /** The height of each line of a stacked row, and of that row's padding. They must match `table.css`. */
-export const LINE_HEIGHT_PX = 28;
+export const LINE_HEIGHT_PX = 32;
 export const STACK_PADDING_PX = 12;
 /** The height of the details below an expanded row. */
 export const DETAILS_HEIGHT_PX = 340;
