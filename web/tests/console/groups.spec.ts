@@ -6,7 +6,7 @@ test("a group shows one owner per partition, and its lag in records and time", a
   await expect(rowOf(page, /orders-\d/)).toHaveText(Array(3).fill(/billing-\d.*\d m?s/));
   await expect(page.getByRole("figure", { name: "Time lag" }).locator("canvas")).toBeVisible();
   await follow(page, "Members");
-  await expect(rowOf(page, /orders: \d$/)).toHaveCount(3);
+  await expect(rowOf(page, /orders \(\d\)$/)).toHaveCount(3);
   await page.getByRole("button", { name: "Reset offsets" }).click();
   await expect(page.getByRole("dialog")).toContainText("The group has 3 members. Stop its consumers first");
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "@playwright/test";
+import { summarizePartitions } from "../../src/console/topics/partition-list";
 import { splitName } from "../../src/console/ui/split-name";
 import { fitDistinctName, fitName } from "../../src/marks/measure";
 
@@ -8,6 +9,12 @@ const WIDTH_PX = 14 * 8;
 test("a shortened name keeps its end", () => {
   expect(fitName("commerce-order-fulfilment-eu", WIDTH_PX, "label")).toBe("comme…lment-eu");
   expect(fitName("analytics-12", 8 * 8, "label")).toBe("analy…12");
+});
+
+test("a list of the partitions of several topics starts with their number", () => {
+  expect(summarizePartitions({})).toBeNull();
+  expect(summarizePartitions({ orders: [0, 2] })).toBe("orders (0, 2)");
+  expect(summarizePartitions({ orders: [0, 2], payments: [1] })).toBe("2 topics: orders (0, 2), payments (1)");
 });
 
 test("a long name is split near its middle, between words if possible", () => {

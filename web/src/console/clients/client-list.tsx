@@ -2,7 +2,8 @@ import { count, number } from "../../text/format";
 import type { Client, ClientListing } from "../api/schema";
 import { ago, byteRate, compact } from "../format";
 import { queryParam } from "../router";
-import { numberColumn, secondary } from "../ui/columns";
+import { topicsColumn } from "../topics/topics-column";
+import { numberColumn } from "../ui/columns";
 import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Name } from "../ui/name";
 import { ProblemList } from "../ui/problem";
@@ -15,10 +16,14 @@ const MAX_PROBLEMS = 3;
 
 const COLUMNS: Column<{ client: Client }>[] = [
   ...CLIENT_COLUMNS,
-  ...secondary(
-    listColumn("Library", 136, libraryNames),
-    listColumn("Topics", 132, (client) => topicsOf(client).join(", ") || null),
-  ),
+  {
+    name: "Library",
+    width: 136,
+    isSecondary: true,
+    cell: ({ client }) => <Name name={libraryNames(client) ?? "—"} />,
+    sortBy: ({ client }) => libraryNames(client),
+  },
+  topicsColumn(({ client }) => topicsOf(client)),
   numberColumn("Produces", 88, ({ client }) => totalRate(client.produces), byteRate),
   numberColumn("Fetches", 88, ({ client }) => totalRate(client.consumes), byteRate),
   { ...numberColumn("Req./s", 66, ({ client }) => client.requests_per_second, compact), isSecondary: true },
@@ -71,20 +76,6 @@ function ClientTable(listing: ClientListing) {
       />
     </>
   );
-}
-
-/** A narrow column that keeps the end of its text, such as a library's version. */
-function listColumn(
-  name: string,
-  width: number,
-  textOf: (client: Client) => string | null,
-): Column<{ client: Client }> {
-  return {
-    name,
-    width,
-    cell: ({ client }) => <Name name={textOf(client) ?? "—"} />,
-    sortBy: ({ client }) => textOf(client),
-  };
 }
 
 function searchText(client: Client): string {

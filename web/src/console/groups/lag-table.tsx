@@ -1,9 +1,9 @@
-import { count } from "../../text/format";
 import type { List } from "../api/client";
 import type { GroupRow } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { timeSpan } from "../format";
 import { url } from "../router";
+import { topicsColumn } from "../topics/topics-column";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Table, type Column } from "../ui/table";
@@ -49,17 +49,7 @@ const COLUMNS: Column<GroupRow>[] = [
     cell: (group) => group.member_count,
     sortBy: (group) => group.member_count,
   },
-  {
-    name: "Topics",
-    width: 170,
-    isSecondary: true,
-    cell: ({ topics: [first, ...rest] }) =>
-      first && rest.length === 0 ? (
-        <Name name={first} href={url`topics/${first}`} />
-      ) : (
-        first && count(rest.length + 1, "topic")
-      ),
-  },
+  topicsColumn((group) => group.topics),
 ];
 
 /** The groups that consume a topic. */

@@ -1,14 +1,11 @@
 import type { Group, GroupMember, StreamsTasks } from "../api/schema";
 import { printable } from "../printable";
+import { summarizePartitions } from "../topics/partition-list";
 import { Name } from "../ui/name";
 import { Stats } from "../ui/page";
 import { Table, type Column } from "../ui/table";
 
 const partitionCount = ({ assignment }: GroupMember) => Object.values(assignment).flat().length;
-const assignmentOf = ({ assignment }: GroupMember) =>
-  Object.entries(assignment)
-    .map(([topic, partitions]) => `${topic}: ${partitions.join(", ")}`)
-    .join("; ");
 
 const COLUMNS: Column<GroupMember>[] = [
   {
@@ -23,7 +20,7 @@ const COLUMNS: Column<GroupMember>[] = [
 const PARTITION_COLUMNS: Column<GroupMember>[] = [
   ...COLUMNS,
   { name: "Partitions", width: 105, isNumeric: true, cell: partitionCount, sortBy: partitionCount },
-  { name: "Assignment", cell: (member) => <Name name={assignmentOf(member) || "None"} /> },
+  { name: "Assignment", cell: (member) => <Name name={summarizePartitions(member.assignment) ?? "None"} /> },
 ];
 const TASK_COLUMNS: Column<GroupMember>[] = [
   ...COLUMNS,

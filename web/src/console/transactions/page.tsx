@@ -3,7 +3,7 @@ import type { OpenTransaction, Transaction, Transactions } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { integer, timeSpan } from "../format";
 import { url } from "../router";
-import { listPartitions } from "../topics/partition-list";
+import { summarizePartitions } from "../topics/partition-list";
 import { nameColumn, numberColumn } from "../ui/columns";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
@@ -122,7 +122,7 @@ function NoTransactions() {
 }
 
 function partitionsOf({ partitions }: Transaction) {
-  return listPartitions(partitions);
+  return summarizePartitions(partitions);
 }
 
 function toneOf(state: string): Tone {
