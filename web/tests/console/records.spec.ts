@@ -118,6 +118,16 @@ test("hostile records are shown exactly, and only as text", async ({ page, clust
 test.describe("in New York", () => {
   test.use({ timezoneId: "America/New_York" });
 
+  test("a key that does not fit on a phone ends with an ellipsis", async ({ page, cluster }) => {
+    const key = "tenant-eu-west-1:customer-6f1c2a9e:order:00002069";
+    await fill(cluster, "clipped", [{ key, value: "{}" }]);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.goto("topics/clipped");
+
+    // The ellipsis is not part of the DOM.
+    await expect(page.getByRole("cell", { name: key }).locator("div")).toHaveCSS("-webkit-line-clamp", "2");
+  });
+
   test("records are shown in chosen formats, columns and time zones, and can be sent again", async ({
     page,
     cluster,

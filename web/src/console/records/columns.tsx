@@ -10,7 +10,7 @@ const CHARACTER_PX = 7.6;
 const PADDING_PX = 38;
 /** Longer keys take two lines, to leave room for the values. */
 const MAX_KEY_LINE_PX = 320;
-const MAX_NARROW_KEY_PX = 140;
+const MAX_NARROW_KEY_PX = 170;
 const MAX_FIELD_PX = 320;
 const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 
