@@ -2,7 +2,7 @@ import type { Group, Member } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
-import { fit, fitDistinctName, fitName, textWidth } from "../marks/measure";
+import { fit, fitDistinctName, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
@@ -11,6 +11,7 @@ import { GROUP_ROLES, groupNotes, lagCaption, memberCaption, memberId, memberSta
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
 import { columnOf } from "./layout";
+import { fitMemberId } from "./member-names";
 
 /** The distance from a group's left edge to the center of its session rings. */
 export const RING_INSET = 8;
@@ -44,6 +45,8 @@ const groupLabel = (group: Group) =>
     : `${group.role ? GROUP_ROLES[group.role] : "Group"} ${group.id}, ${lagCaption(group)}`;
 const lagCaptions = ({ layout }: Layer, group: Group) =>
   layout.hide.includes("lag") ? "" : [lagCaption(group), number(group.lag)];
+const groupIds = ({ layout }: Layer) => layout.groups.map(({ group }) => group.id);
+const memberIds = ({ members }: Group) => members.map(({ id }) => id);
 const isBroken = ({ faults, state, error }: Member) => faults.length > 0 || state === "dead" || Boolean(error);
 
 function memberAppearance({ highlight, journey }: Layer, group: Group, member: Member): string {
@@ -92,7 +95,7 @@ function Notes({ group, x, y, width }: { group: Group; x: number; y: number; wid
 
 function GroupBeside({ place: { group, members, x, y, width, height }, ...layer }: Layer & { place: GroupLayout }) {
   const buttonsWidth = useButtonsWidth(group);
-  const name = fitName(group.id, width - Math.max(50, buttonsWidth + 24), "name");
+  const name = fitDistinctName(group.id, groupIds(layer), width - Math.max(50, buttonsWidth + 24), "name");
   const titleHeight = GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT;
   return (
     <>
@@ -133,7 +136,11 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
 
 function Consumer({ group, place, ...layer }: Layer & { group: Group; place: MemberLayout }) {
   const { member, x, y, width, height } = place;
-  const name = fitMemberId(group, member.id, group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4));
+  const name = fitMemberId(
+    member.id,
+    memberIds(group),
+    group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4),
+  );
   const indent = 20 + Math.max(22, textWidth(name, "label") + 6);
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
   return (
@@ -173,7 +180,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
         box={{ x: -6, y, width: layout.headWidth, height: 42 }}
       >
         <text class={withHighlight("label strong", layer.highlight === `group:${group.id}`)} x={0} y={y + 19}>
-          {fitName(group.id, layout.headWidth - 8, "strong")}
+          {fitDistinctName(group.id, groupIds(layer), layout.headWidth - 8, "strong")}
         </text>
         <text x={0} y={y + 35}>
           {fit(lagCaptions(layer, group), layout.headWidth - 8)}
@@ -195,7 +202,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
               {fit(group.is_share ? ["shared"] : ["unassigned", "none"], layout.columnWidth - 4)}
             </text>
           );
-        const name = fitMemberId(group, member.id, layout.columnWidth - 12);
+        const name = fitMemberId(member.id, memberIds(group), layout.columnWidth - 12);
         return (
           <Selectable
             key={partition}
@@ -222,11 +229,4 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
       )}
     </>
   );
-}
-
-/** Shortens a member id, first to its client id. */
-function fitMemberId({ members }: Group, id: string, width: number): string {
-  const clientOf = (member: string) => member.replace(/-[0-9a-f]{8}-[0-9a-f-]{27}$/, "");
-  const clients = members.map((member) => clientOf(member.id));
-  return fit([id, fitDistinctName(clientOf(id), clients, width, "label")], width, "label");
 }

@@ -14,6 +14,7 @@ import type { Column, Fact } from "./layout";
 
 /** The maximum length of `Partition.lost`. */
 const MAX_LOST = 12;
+const FACT_GAP = 10;
 const KEY_SIZE = 14;
 /** The baselines of the topic and partition headings. */
 const [TOPIC_Y, PARTITION_Y] = [12, 35];
@@ -56,6 +57,12 @@ export function AreaHeading({ x, y, width, names, kind }: Point & { width: numbe
   );
 }
 
+/** Prefers a form that leaves a clear gap to the next column, because adjacent lists would read as one. */
+function fitFact(forms: string[], width: number): string {
+  const spaced = forms.find((form) => form !== "" && textWidth(form) <= width - FACT_GAP);
+  return spaced ?? fit(forms, width - 2);
+}
+
 export function Headings(layer: Layer) {
   const { matrix, headingsY, headWidth, columns, columnWidth, facts } = layer.layout;
   return (
@@ -96,7 +103,7 @@ export function Headings(layer: Layer) {
                     <RecordCell box={{ x: column.x, y: y - 11, width: KEY_SIZE, height: KEY_SIZE }} cell={{ key }} />
                   )}
                   <text x={column.x + indent} y={y}>
-                    {fit(values(column), columnWidth - indent - 2)}
+                    {fitFact(values(column), columnWidth - indent)}
                   </text>
                 </>
               );

@@ -78,11 +78,18 @@ export function fitDistinctName(name: string, names: string[], availableWidth: n
   const twins = names.filter((other) => other !== name && fitName(other, availableWidth, font) === shortened);
   if (twins.length === 0) return shortened;
 
-  const words = name.split(/(?<=[-._])/);
+  // Drop the leading words that all twins share, and then more while the rest still looks like a twin's.
   let common = "";
-  for (const word of words.slice(0, -1)) {
-    if (!twins.every((twin) => twin.startsWith(common + word))) break;
+  let lookalikes = twins;
+  const fitRest = (text: string) => fit(common ? `…${text.slice(common.length)}` : text, availableWidth, font);
+  for (const word of name.split(/(?<=[-._])/).slice(0, -1)) {
+    const sharesWord = (other: string) => other.startsWith(common + word);
+    if (!lookalikes.every(sharesWord)) {
+      lookalikes = lookalikes.filter((other) => sharesWord(other) && fitRest(other) === fitRest(name));
+      if (lookalikes.length === 0) break;
+    }
+
     common += word;
   }
-  return fit(common ? `…${name.slice(common.length)}` : name, availableWidth, font);
+  return fitRest(name);
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "@playwright/test";
+import { fitMemberId } from "../../src/cluster/member-names";
 import { summarizePartitions } from "../../src/console/topics/partition-list";
 import { splitName } from "../../src/console/ui/split-name";
 import { fitDistinctName, fitName } from "../../src/marks/measure";
@@ -30,4 +31,19 @@ test("names that differ only in the middle are shown from there", () => {
     "…x2k9p-produc…",
     "…x7m4q-produc…",
   ]);
+});
+
+test("names stay distinct if some of them share more words than others", () => {
+  const services = ["order-processing-eu", "order-processing-us", "billing"];
+  const groups = services.map((service) => `commerce-${service}-consumer-group`);
+  expect(groups.map((group) => fitDistinctName(group, groups, WIDTH_PX, "label"))).toEqual([
+    "…eu-consumer-…",
+    "…us-consumer-…",
+    "…billing-cons…",
+  ]);
+});
+
+test("members are numbered where their generated ids would be illegible", () => {
+  const ids = ["shop-7d9f8b6c5d-x2k9p-0b7e6c52-91d4-4f0a-8a3e-5c2d7f19e6b8", "4uDRoX07TgqgZctlLJ2bcg", "c7"];
+  expect(ids.map((id) => fitMemberId(id, ids, 30))).toEqual(["#1", "#2", "c7"]);
 });
