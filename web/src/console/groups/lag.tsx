@@ -8,6 +8,7 @@ import { numberColumn } from "../ui/columns";
 import { Name } from "../ui/name";
 import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
+import { mainFinding } from "./findings";
 import { Verdict, describeVerdict } from "./verdict";
 
 const nameOf = ({ topic, partition }: { topic: string; partition: number }) => `${topic}-${partition}`;
@@ -63,7 +64,7 @@ function statusColumn({ problems }: Group): Column<GroupPartition> {
 export function Lag({ group }: { group: Group }) {
   const samples = withPresent(group);
   // Show no findings if the group's coordinator is unavailable. The page already shows a warning about that.
-  const [worst] = group.state === "Unknown" ? [] : group.findings;
+  const worst = group.state === "Unknown" ? undefined : mainFinding(group.findings);
   const times_ms = samples.map(({ time_ms }) => time_ms);
   return (
     <>
