@@ -18,6 +18,7 @@ import { RecentEvents } from "./events";
 import { Backup } from "./backup";
 import { DeletedTopics } from "./deleted-topics";
 import { HealthStatus, remedyButton } from "./health";
+import { isMirrorDestination } from "./mirror";
 import { Sample } from "./sample";
 import { TrafficCharts } from "./traffic";
 
@@ -28,24 +29,26 @@ export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
   const groups = useApi<List<GroupRow>>("groups");
   const { data: sample } = useApi<SampleStatus>("sample");
-  // The cluster has no topic of its own yet.
-  const isNew = overview.data !== undefined && overview.data.topics <= (sample?.exists ? 1 : 0);
+
+  const hasHiddenTopics = isMirrorDestination(overview.data?.health.problems ?? []);
+  const isEmpty = overview.data?.topics === 0 && !hasHiddenTopics;
+  const hasOnlySample = overview.data?.topics === 1 && sample?.exists && !hasHiddenTopics;
+
   return (
     <Page
       title="Overview"
       status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}
-      actions={isNew && <FirstSteps />}
+      actions={(isEmpty || hasOnlySample) && <FirstSteps />}
     >
       <Loaded resource={overview}>
         {(data) => (
           <>
             <ProblemList problems={data.health.problems} action={remedyButton} />
-            {sample && (data.topics === 0 || sample.exists) && <Sample status={sample} />}
+            {sample && (isEmpty || sample.exists) && <Sample status={sample} />}
             {(data.topics > 0 || data.health.problems.length > 0) && <Totals {...data} />}
             {data.affected.length > 0 && <AffectedPartitions {...data} />}
-            {data.topics === 0 ? (
-              <NoTopics />
-            ) : (
+            {isEmpty && <NoTopics />}
+            {data.topics > 0 && (
               <>
                 <TrafficCharts />
                 <Groups groups={groups} />
