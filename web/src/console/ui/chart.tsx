@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type uPlot from "uplot";
 import { isDark, isUtc } from "../../shell/preferences";
 import { compact, timeOfDay, zoneName } from "../format";
+import { chartPlaceholder } from "./chart-placeholder";
 import type { ChartProps } from "./plot";
 
 /** A time series chart. Its legend shows the values under the pointer, or else the latest ones. */
@@ -11,7 +12,8 @@ export function Chart(props: ChartProps) {
   const [plot, setPlot] = useState<uPlot | null>(null);
   const [hovered, setHovered] = useState<number | null>(null);
   const [hasFailed, setFailed] = useState(false);
-  const hasLine = times_ms.length > 1;
+  const placeholder = chartPlaceholder(times_ms, series);
+  const hasLine = placeholder === null;
   useEffect(() => {
     if (!hasLine) return;
     // Load the chart library lazily, because it is larger than the rest of the page.
@@ -39,7 +41,7 @@ export function Chart(props: ChartProps) {
       </figcaption>
       <div ref={box} aria-hidden="true" />
       {hasLine && <small title="Time zone">{zoneName(times_ms.at(-1))}</small>}
-      {!hasLine && <p>Collecting measurements…</p>}
+      {placeholder && <p>{placeholder}</p>}
       {hasFailed && <p>The chart did not load. Reload the page.</p>}
     </figure>
   );
