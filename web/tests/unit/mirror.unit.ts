@@ -1,5 +1,5 @@
 import { expect, test } from "@playwright/test";
-import { isMirrorDestination } from "../../src/console/overview/mirror";
+import { isMirrorDestination } from "../../src/console/topics/mirror";
 
 test("a mirror is noticed in any state, even as the effect of another problem", () => {
   for (const kind of ["running_mirrors", "failing_mirrors", "stopped_mirrors"] as const) {

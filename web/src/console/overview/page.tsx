@@ -7,6 +7,7 @@ import { ConnectButton } from "../clients/connect-button";
 import { bytes } from "../format";
 import { GroupTable } from "../groups/lag-table";
 import { url } from "../router";
+import { isMirrorDestination } from "../topics/mirror";
 import { NoTopics } from "../topics/no-topics";
 import { REPLICATION_COLUMNS } from "../topics/replication";
 import { Loaded } from "../ui/loaded";
@@ -18,7 +19,6 @@ import { RecentEvents } from "./events";
 import { Backup } from "./backup";
 import { DeletedTopics } from "./deleted-topics";
 import { HealthStatus, remedyButton } from "./health";
-import { isMirrorDestination } from "./mirror";
 import { Sample } from "./sample";
 import { TrafficCharts } from "./traffic";
 
