@@ -1,7 +1,11 @@
-//! Topics that `ottla restore --topic` has not finished, which the metadata omits (ADR 0028).
+//! Topics that `ottla restore --topic` or a mirror has not finished, which the metadata omits (ADR 0028).
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Result};
+
+/// Explains why a topic that has a [`restore_id`] exists but is not listed.
+pub const HIDDEN_TOPIC_HINT: &str =
+    "it is hidden until its restore or its mirror is finished; see `ottla cluster health`";
 
 /// Returns a topic's `ottla.restore.id`, which is the only client id that can see the topic. Returns `None` if the
 /// topic does not exist or is not being restored.

@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::NewTopic;
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::impact::Impact;
-use ottla_operations::restores::restore_id;
+use ottla_operations::restores::{HIDDEN_TOPIC_HINT, restore_id};
 use ottla_operations::topics::{self, TopicDetails};
 use ottla_operations::undo::{Undo, undo_command};
 use serde_json::json;
@@ -99,7 +99,7 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
         Err(_) => {
             let error = Error::new(Exit::Conflict, format!("topic \"{name}\" already exists"));
             let hint = match restore_id(&admin, name).await {
-                Ok(Some(_)) => "it is hidden until its restore or its mirror is finished; see `ottla cluster health`",
+                Ok(Some(_)) => HIDDEN_TOPIC_HINT,
                 Ok(None) | Err(_) => "add --if-not-exists to ignore this error",
             };
             return Err(error.kafka(ErrorCode::TopicAlreadyExists).hint(hint));

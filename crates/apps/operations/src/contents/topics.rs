@@ -13,6 +13,7 @@ use super::plan::{Action, Plan, Target};
 use super::records;
 use super::scope::{Kind, Scopes};
 use crate::reassign::Move;
+use crate::restores::{HIDDEN_TOPIC_HINT, restore_id};
 use crate::text::plural;
 use crate::topics::is_reserved;
 
@@ -105,7 +106,12 @@ impl<'a> Plan<'a> {
         let validated = target.admin.validate_topic(with_defaults).await;
         if validated.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists)) {
             let problem = format!("the topic \"{name}\" exists, but the brokers do not list it for this user");
-            let hint = "this user needs DESCRIBE and DESCRIBE_CONFIGS on it; if it has just been created, try again";
+            let hint = match restore_id(&target.admin, name).await {
+                Ok(Some(_)) => HIDDEN_TOPIC_HINT,
+                Ok(None) | Err(_) => {
+                    "this user needs DESCRIBE and DESCRIBE_CONFIGS on it; if it has just been created, try again"
+                }
+            };
             return Err(self.conflict(topic.line, problem).hint(hint));
         }
 

@@ -113,6 +113,20 @@ fn schemas_are_copied_only_into_the_registry_of_the_destination() {
 }
 
 #[test]
+fn commands_that_would_create_a_hidden_topic_say_why_it_exists() {
+    let it = Move::to(Cluster::own(1));
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
+    it.await_copy();
+    let file = it.dir.join("cluster.yaml");
+    std::fs::write(&file, "topics: [{ name: orders }]").unwrap();
+
+    for line in ["topic create orders", &format!("apply {file} --dry-run")] {
+        let error = run(&it.destination, line).failure(exit::CONFLICT);
+        assert!(error.contains("it is hidden until"), "{error}");
+    }
+}
+
+#[test]
 fn a_drain_moves_the_hidden_topics() {
     let it = Move::to(Cluster::own(3));
     let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --replication-factor 2").split(' ')));
