@@ -307,7 +307,12 @@ async fn open_transactions(source: &Client<'_>, snapshot: &Snapshot) -> Result<O
 
     let open =
         topics_of(stable.iter().filter(|(partition, offset)| **offset < snapshot.ends[*partition]).map(|it| it.0));
-    Ok((!open.is_empty()).then(|| format!("the source has open transactions in {}", abbreviate(&open))))
+    if open.is_empty() {
+        return Ok(None);
+    }
+
+    let advice = "if they do not end, run `ottla txn list --hanging` for the source";
+    Ok(Some(format!("the source has open transactions in {}; {advice}", abbreviate(&open))))
 }
 
 async fn active_groups(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {

@@ -7,7 +7,8 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_mirror::Failure;
 use ottla_protocol::log::{LogId, PendingBatch};
-use ottla_protocol::messages::{FindCoordinatorRequest, OffsetFetchRequest};
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::{FetchRequest, FindCoordinatorRequest, OffsetFetchRequest};
 use ottla_protocol::records::{BatchView, TransactionResult, batches};
 
 use super::transport::{DESTINATION, Route, SOURCE};
@@ -163,10 +164,25 @@ impl Mirroring {
         if is_excused { Ok(()) } else { Err(self.testbed.anomaly("false-alarm", format_args!("{topic}: {failure}"))) }
     }
 
-    pub(super) fn has_open_transaction(&self, cluster: usize) -> bool {
-        all_partitions()
-            .filter_map(|(topic, index)| self.read_log(cluster, topic, index))
-            .any(|log| log.committed().is_none())
+    /// Asks the source's leaders, because a transaction stays open even if its records have been deleted.
+    pub(super) fn source_has_open_transaction(&mut self) -> Checked<bool> {
+        for (topic, index) in all_partitions() {
+            let Some(log) = self.read_log(SOURCE, topic, index) else { continue };
+
+            let partitions =
+                vec![FetchPartition { partition: index, fetch_offset: log.offsets.end, ..Default::default() }];
+            let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
+            let request = FetchRequest { topics, ..Default::default() };
+            let fetched = self.testbed.execute(10 * SECOND_US, async move |transport| {
+                let mut response = transport.request(SOURCE, Route::Leader(topic, index), 12, request).await?;
+                response.responses.pop()?.partitions.pop()
+            })?;
+
+            if fetched.flatten().is_some_and(|it| it.error_code == 0 && it.last_stable_offset < it.high_watermark) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn read_log(&self, cluster: usize, topic: &str, index: i32) -> Option<Log> {

@@ -219,7 +219,7 @@ impl Mirroring {
             match promotion {
                 Some(Ok(_)) => return self.settle().and_then(|()| self.check_equality()),
                 // A source that has lost its transaction state has transactions that never end.
-                Some(Err(error)) if self.facts.has_lost_records[SOURCE] && self.has_open_transaction(SOURCE) => {
+                Some(Err(error)) if self.facts.has_lost_records[SOURCE] && self.source_has_open_transaction()? => {
                     self.testbed.log(format_args!("give up after: {error}"));
                     return self.fail_over();
                 }
