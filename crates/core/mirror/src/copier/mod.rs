@@ -13,6 +13,7 @@
 mod obstacles;
 mod positions;
 mod records;
+mod source_view;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -7,6 +7,7 @@ use futures_util::future::join;
 use ottla_protocol::ErrorCode;
 
 use super::obstacles::Task;
+use super::source_view::read_source_view;
 use super::{CONFIG_INTERVAL, Copier};
 use crate::configs::{changes, new_topic, tombstone_retention_ms};
 use crate::error::Error;
@@ -20,8 +21,7 @@ const MISSING_IN_SOURCE: &str = "the source does not list the topic, so it was d
 impl Copier<'_> {
     /// Reads the metadata of both sides, and creates what the destination lacks.
     pub(super) async fn follow_topics(&mut self) {
-        let (source, copies) = join(self.source.metadata(), self.writer.copies()).await;
-        let source = source.and_then(|source| self.state.check_source(&source).map(|()| source));
+        let (source, copies) = join(read_source_view(&self.source, &self.state), self.writer.copies()).await;
         self.source_view = None;
 
         let source = self.note(Task::ReadSource, source);

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Status};
 
+use super::super::host::Host;
+use super::super::network::Fault;
 use super::testbed::TaskId;
 use super::transport::SOURCE;
-use super::workload::{Application, COMPACTED, TRIMMED};
+use super::workload::{Application, COMPACTED, OUTPUT, TRIMMED};
 use super::{Mirroring, NAME, SECOND_US};
 
 /// A move without faults, whose applications and mirror are running.
@@ -16,11 +18,15 @@ struct Running {
 }
 
 impl Running {
-    /// Returns the first move whose source has one node, and that `prepare` accepts.
     fn with(prepare: impl Fn(&mut Mirroring) -> bool) -> Self {
+        Self::with_source_of(1, prepare)
+    }
+
+    /// Returns the first move whose source has that many nodes, and that `prepare` accepts.
+    fn with_source_of(nodes: usize, prepare: impl Fn(&mut Mirroring) -> bool) -> Self {
         let mut moves = (0..100).map(|seed| Mirroring::new(seed, false));
         let mut mirroring = moves
-            .find_map(|mut it| (it.testbed.clusters[SOURCE].machines.len() == 1 && prepare(&mut it)).then_some(it))
+            .find_map(|mut it| (it.testbed.clusters[SOURCE].machines.len() == nodes && prepare(&mut it)).then_some(it))
             .unwrap();
         mirroring.settings.throttle_bytes_per_second = None;
 
@@ -36,6 +42,17 @@ impl Running {
 
     fn wait(&mut self, seconds: u64) {
         self.mirroring.testbed.run_for(seconds * SECOND_US).unwrap();
+    }
+
+    /// Cuts a node of the source off from the other nodes. The mirror still reaches it.
+    fn isolate(&mut self, at: usize, seconds: u64) {
+        let source = &mut self.mirroring.testbed.clusters[SOURCE];
+        let mut links = Vec::new();
+        for other in (0..source.machines.len()).filter(|other| *other != at) {
+            links.push((Host::Machine(at), Host::Machine(other)));
+            links.push((Host::Machine(other), Host::Machine(at)));
+        }
+        source.apply_network_fault(at, &links, Fault::Blocked, source.now + seconds * SECOND_US);
     }
 
     fn stop_applications(&mut self) {
@@ -109,6 +126,29 @@ fn a_recreated_topic_fails_its_copy_with_and_without_topic_ids() {
         assert!(matches!(&status.problems[..], [Problem::Failed { topic, .. }] if &**topic == COMPACTED), "{status:?}");
         running.finish();
     }
+}
+
+/// An isolated broker keeps listing the leader epochs and the partitions of before, as a re-created topic would have.
+#[test]
+fn stale_metadata_without_topic_ids_fails_no_copy() {
+    let mut running = Running::with_source_of(3, |it| it.testbed.hides_topic_ids);
+
+    // Only the isolation of a leader causes an election.
+    let source = &running.mirroring.testbed.clusters[SOURCE];
+    let output = running.mirroring.testbed.find_log(SOURCE, OUTPUT, 0).unwrap();
+    let isolated = source.leader_of(output.topic_id, 0).unwrap();
+    running.isolate(isolated, 60);
+    running.wait(10);
+
+    // A request may go to the isolated node.
+    for _ in 0..5 {
+        running.mirroring.add_partitions().unwrap();
+    }
+    running.wait(50);
+
+    let problems = running.mirroring.status().unwrap().unwrap().problems;
+    assert!(!problems.iter().any(|problem| matches!(problem, Problem::Failed { .. })), "{problems:?}");
+    running.finish();
 }
 
 #[test]
