@@ -7,7 +7,7 @@ use ottla_client::{Admin, TopicPartition};
 use ottla_planner::{Blocked, Disk, Goals, Obstacle, Pause};
 
 use crate::failure::{Error, Failure, Rejection};
-use crate::reassign::{BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement, read_moves};
+use crate::reassign::{Assignments, BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement};
 use crate::text::plural;
 use crate::units::format_bytes;
 use crate::{total, voters};
@@ -39,14 +39,15 @@ impl Recommendation {
     /// # Errors
     /// Fails if the active controller runs Apache Kafka, or does not respond in time.
     pub async fn read(admin: &Admin, forwarder: &Admin) -> Result<Self, Error> {
-        let (running, Some(status)) = read_moves(forwarder).await? else {
+        let assignments = Assignments::read(forwarder, admin.metadata_with_hidden_topics()).await?;
+        let Some(status) = assignments.balancer else {
             let rejection = Rejection::new(Failure::Unsupported, "only a controller that runs Ottla heals its cluster");
             return Err(rejection.hint("use `ottla partition balance` and `ottla broker drain`").into());
         };
-        Ok(Self::plan(admin, &admin.metadata_with_hidden_topics().await?, &running, status).await)
+        Ok(Self::plan(admin, &assignments.metadata, &assignments.running, status).await)
     }
 
-    /// Like [`Self::read`], for a caller that has read the reassignments, and then the metadata.
+    /// Like [`Self::read`], for a caller that has read the metadata and the reassignments.
     pub(crate) async fn plan(
         admin: &Admin,
         metadata: &Metadata,

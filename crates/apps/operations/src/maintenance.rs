@@ -1,6 +1,6 @@
 //! Takes a broker out of leadership without moving data, and finds out when it is safe to stop (ADR 0034).
 
-use futures_util::future::try_join3;
+use futures_util::future::try_join;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, NodeId};
 use ottla_planner::{PartitionState, QuorumAfterStop, Stop};
@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::brokers::{self, BrokerCondition};
 use crate::failure::{Error, Failure, Rejection};
-use crate::reassign::{BalancerStatus, partition_state, read_moves};
+use crate::reassign::{Assignments, BalancerStatus, partition_state};
 use crate::text::{abbreviate, plural};
 use crate::topics::min_insync_replicas;
 use crate::voters;
@@ -51,9 +51,10 @@ impl Maintenance {
         // This can take seconds, so it comes before everything that has to be current.
         let full = brokers::list_full(admin).await;
 
-        let ((running, status), quorum, fenced) =
-            try_join3(read_moves(admin), admin.describe_quorum(), admin.list_fenced_brokers()).await?;
-        let mut status = status.ok_or_else(|| {
+        let (quorum, fenced) = try_join(admin.describe_quorum(), admin.list_fenced_brokers()).await?;
+        let Assignments { metadata, running, balancer } =
+            Assignments::read(admin, admin.metadata_with_hidden_topics()).await?;
+        let mut status = balancer.ok_or_else(|| {
             Rejection::new(Failure::Unsupported, "only a controller that runs Ottla has maintenance")
                 .hint("stop the broker with SIGTERM, which hands its partitions over")
         })?;
@@ -63,7 +64,6 @@ impl Maintenance {
             }
         }
 
-        let metadata = admin.metadata_with_hidden_topics().await?;
         let node = NodeId::new(broker);
         let is_broker = metadata.brokers.iter().chain(&fenced).any(|it| it.id == node);
         let is_controller = !is_broker && voters::is_member(admin, &quorum, broker).await?;

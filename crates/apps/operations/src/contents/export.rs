@@ -13,7 +13,7 @@ use super::topics::replication_factor;
 use crate::acls::{self, spelling};
 use crate::configs::overrides;
 use crate::failure::Failure;
-use crate::reassign::Move;
+use crate::reassign::Assignments;
 use crate::registry::Registry;
 use crate::topics::is_reserved;
 
@@ -109,11 +109,12 @@ async fn cluster_configs(admin: &Admin, warnings: &mut Vec<String>) -> Result<Co
 }
 
 async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Topic>> {
-    let mut existing = admin.metadata().await?.topics;
+    let assignments = Assignments::read(admin, admin.metadata()).await?;
+    let moves = assignments.moves();
+    let mut existing = assignments.metadata.topics;
     existing.retain(|topic| !is_reserved(topic));
     existing.sort_by(|a, b| a.name.cmp(&b.name));
 
-    let moves = Move::list(admin).await?;
     let mut described =
         admin.describe_configs(existing.iter().map(|it| ConfigResource::Topic(it.name.to_string()))).await;
 

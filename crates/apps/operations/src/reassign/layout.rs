@@ -11,7 +11,7 @@ use ottla_planner::{
 use ottla_protocol::extension::balancer::BalancerStatus;
 use ottla_protocol::extension::status::{BrokerCondition, BrokerStatus};
 
-use super::balancer::read_moves;
+use super::assignments::Assignments;
 use super::plan::{BrokerLoad, Move, Plan, PlanError};
 use crate::failure::{Error, Failure, Rejection};
 use crate::text::abbreviate;
@@ -54,9 +54,8 @@ impl Layout {
         forwarder: &Admin,
         partitions: Option<Vec<TopicPartition>>,
     ) -> Result<Self, Error> {
-        // In the other order, a move that ends between the two calls would look like a larger replication factor.
-        let (running, balancer) = read_moves(forwarder).await?;
-        let metadata = admin.metadata_with_hidden_topics().await?;
+        let Assignments { metadata, running, balancer } =
+            Assignments::read(forwarder, admin.metadata_with_hidden_topics()).await?;
         let mut layout = Self::new(&metadata, &running, balancer, partitions.as_deref());
         layout.add_details(admin, partitions.as_deref()).await;
         Ok(layout)
@@ -244,7 +243,7 @@ impl Layout {
     }
 }
 
-/// Returns a partition in the planner's terms. `running` must have been read before the metadata.
+/// Returns a partition in the planner's terms. `running` are those of [`Assignments`].
 pub(crate) fn partition_state(
     name: &TopicPartition,
     partition: &PartitionDescription,

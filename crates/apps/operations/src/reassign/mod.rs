@@ -5,6 +5,7 @@
 //! executes them whether or not the client stays connected, and [`Progress::read`] follows them. [`throttle`] limits
 //! their rate.
 
+mod assignments;
 mod balancer;
 mod layout;
 mod plan;
@@ -17,6 +18,7 @@ use ottla_client::{Admin, NodeId, TopicPartition};
 
 pub use ottla_protocol::extension::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
 
+pub use self::assignments::Assignments;
 pub use self::balancer::balancer_status;
 pub(crate) use self::balancer::read_moves;
 pub use self::layout::Layout;

@@ -2,6 +2,7 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, NodeId, Producer, Record};
+use ottla_operations::reassign::Assignments;
 use serde_json::{Value, json};
 
 use super::column;
@@ -108,6 +109,23 @@ async fn throttles(cluster: &Cluster, admin: &Admin, resource: ConfigResource) -
     let mut described = admin.describe_named_configs([resource.clone()], names.as_flattened()).await;
     let entries = described.remove(&resource).unwrap().unwrap().into_iter();
     entries.filter(|it| it.source == resource.source()).filter_map(|it| it.value).collect()
+}
+
+#[tokio::test]
+async fn move_that_starts_or_ends_while_the_metadata_is_read_is_listed_with_it() {
+    let cluster = Cluster::own(2);
+    let topic = large_topic(&cluster).await;
+    let admin = cluster.admin_client().await;
+
+    for command in [&format!("partition move {topic} -p 0 --to 2 --throttle 100 --no-wait"), "partition cancel"] {
+        let metadata = async {
+            cluster.run(&format!("{command} --yes")).success();
+            admin.metadata().await
+        };
+
+        let moves = Assignments::read(&admin, metadata).await.unwrap().moves();
+        assert!(matches!(&moves[..], [running] if running.from == [1] && running.to == [2]), "{command}: {moves:?}");
+    }
 }
 
 #[tokio::test]
