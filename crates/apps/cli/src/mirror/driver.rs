@@ -174,7 +174,10 @@ impl Environment for Driver<'_> {
             Event::Interrupted(error @ ottla_mirror::Error::Fenced) => {
                 self.cx.note(format!("Waiting, because {error}."));
             }
-            Event::Interrupted(error) => self.cx.warn(format!("the copy is interrupted, and will continue: {error}")),
+            Event::Interrupted(error) => {
+                let remedy = remedy(error).map(|remedy| format!("; {remedy}")).unwrap_or_default();
+                self.cx.warn(format!("the copy is interrupted, and will continue: {error}{remedy}"));
+            }
             Event::Compared { offsets, total } => {
                 self.compared.set(self.compared.get() + offsets);
                 if let Some(progress) = &*self.progress.borrow() {
@@ -196,22 +199,30 @@ fn request_error(side: Side, error: &ottla_client::Error) -> ottla_mirror::Error
     ottla_mirror::Error::Request { side, code: error.code().unwrap_or(without_code), message: Some(error.to_string()) }
 }
 
+/// Returns what the operator can do about a rejected request.
+const fn remedy(error: &ottla_mirror::Error) -> Option<&'static str> {
+    let ottla_mirror::Error::Request { side, code, .. } = error else { return None };
+    match (side, code) {
+        (Side::Destination, ErrorCode::ClusterAuthorizationFailed) => Some("a mirror needs ALTER on the cluster"),
+        (Side::Destination, ErrorCode::InvalidReplicationFactor) => {
+            Some("add brokers, or start `ottla mirror run` with a lower --replication-factor")
+        }
+        _ => None,
+    }
+}
+
 pub(super) fn parse_name(name: &str) -> Result<String, String> {
     ottla_mirror::check_name(name).map(|()| name.to_owned())
 }
 
 impl From<ottla_mirror::Error> for Error {
     fn from(error: ottla_mirror::Error) -> Self {
+        let remedy = remedy(&error);
         match error {
             ottla_mirror::Error::Request { side, code, message } => {
                 let failed = Self::from(ottla_client::Error::Broker { code, message })
                     .context(format!("a request to {side} has failed"));
-                match (side, code) {
-                    (Side::Destination, ErrorCode::ClusterAuthorizationFailed) => {
-                        failed.hint("a mirror needs ALTER on the cluster")
-                    }
-                    _ => failed,
-                }
+                if let Some(remedy) = remedy { failed.hint(remedy) } else { failed }
             }
             ottla_mirror::Error::NotFound(_) => {
                 Self::new(Exit::NotFound, error.to_string()).hint("list the mirrors with `ottla mirror status`")

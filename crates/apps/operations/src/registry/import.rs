@@ -158,9 +158,27 @@ impl Import {
             return Err(Error::new(ErrorKind::Conflict, message).why(crate::text::abbreviate(&plan.conflicts)));
         }
 
-        let mut changed = BTreeSet::new();
+        // The import mode ends before the next request to the source. If the source is lost at that point, the
+        // applications must still be able to register schemas after a forced promotion.
+        let mut importing = BTreeSet::new();
+        let written = self.write_versions(destination, plan, &mut importing).await;
+        for subject in importing {
+            set_mode(destination, subject, None).await?;
+        }
+        written?;
+
+        self.copy_settings(destination, &plan.names).await
+    }
+
+    /// Imports and deletes versions. Adds each subject that it puts into `IMPORT` mode to `importing`.
+    async fn write_versions<'a>(
+        &mut self,
+        destination: &mut Registry,
+        plan: &'a ImportPlan,
+        importing: &mut BTreeSet<&'a str>,
+    ) -> Result<()> {
         for name @ (subject, number) in plan.in_order() {
-            if changed.insert(subject) {
+            if importing.insert(subject) {
                 set_mode(destination, subject, Some("IMPORT")).await?;
             }
 
@@ -176,18 +194,13 @@ impl Import {
         let mut deletions = Vec::from_iter(&plan.deletions);
         deletions.sort_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
         for (subject, number) in deletions {
-            if changed.insert(subject) {
+            if importing.insert(subject) {
                 set_mode(destination, subject, Some("IMPORT")).await?;
             }
             destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;
         }
 
-        // These are no longer in the source, so nothing else would end their import.
-        for subject in changed.into_iter().filter(|subject| !plan.names.contains(subject)) {
-            set_mode(destination, subject, None).await?;
-        }
-
-        self.copy_settings(destination, &plan.names).await
+        Ok(())
     }
 
     async fn compare(
@@ -254,10 +267,13 @@ impl Import {
 async fn set_mode(destination: &mut Registry, subject: &str, mode: Option<&str>) -> Result<()> {
     let path = format!("/mode/{}", escape(subject));
     let result = match mode {
-        Some(mode) => destination.put::<IgnoredAny>(&format!("{path}?force=true"), &json!({ "mode": mode })).await,
-        None => destination.delete(&path).await,
+        Some(mode) => {
+            destination.put::<IgnoredAny>(&format!("{path}?force=true"), &json!({ "mode": mode })).await.map(drop)
+        }
+        // Another process may have removed the mode already.
+        None => if_found(destination.delete::<IgnoredAny>(&path).await).map(drop),
     };
-    result.map(drop).map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
+    result.map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
 }
 
 /// Lists all subjects, including soft-deleted ones. A registry without contexts takes the wildcard for a prefix.

@@ -1,5 +1,9 @@
 //! `ottla mirror` between two Ottla clusters. The simulator has the faults, and the conformance tests Apache Kafka.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ottla_operations::registry::{Import, Location, Registry};
 use serde_json::{Value, json};
 
 use crate::harness::Outcome;
@@ -8,7 +12,6 @@ use crate::testkit::{Cluster, TempDir, exit, wait_until};
 struct Move {
     source: Cluster,
     destination: Cluster,
-    dir: TempDir,
 }
 
 impl Move {
@@ -20,7 +23,7 @@ impl Move {
         source.ottla_with_input(&["produce", "orders"], "old\n".repeat(20)).success();
         run(&source, "consume orders --group billing --from @earliest --exit-at-end").success();
         source.ottla_with_input(&["produce", "orders"], "new\n".repeat(10)).success();
-        Self { source, destination, dir: TempDir::new("mirror") }
+        Self { source, destination }
     }
 
     /// Returns the arguments of a command that reads the source.
@@ -42,13 +45,15 @@ impl Move {
             status.code == exit::SUCCESS && status.json()["items"][0]["lag"] == 0
         });
     }
+}
 
-    fn register(&self, cluster: &Cluster, subject: &str, fields: &[&str]) -> Value {
-        let fields = Vec::from_iter(fields.iter().map(|name| json!({ "name": name, "type": "int", "default": 0 })));
-        let file = self.dir.join("schema.avsc");
-        std::fs::write(&file, json!({ "type": "record", "name": "Order", "fields": fields }).to_string()).unwrap();
-        run(cluster, &format!("schema register --subject {subject} {file} -o json")).json()["items"][0]["id"].take()
-    }
+/// Registers an Avro record with these fields, and returns its id.
+fn register(cluster: &Cluster, subject: &str, fields: &[&str]) -> Value {
+    let fields = Vec::from_iter(fields.iter().map(|name| json!({ "name": name, "type": "int", "default": 0 })));
+    let dir = TempDir::new("schema");
+    let file = dir.join("schema.avsc");
+    std::fs::write(&file, json!({ "type": "record", "name": "Order", "fields": fields }).to_string()).unwrap();
+    run(cluster, &format!("schema register --subject {subject} {file} -o json")).json()["items"][0]["id"].take()
 }
 
 fn run(cluster: &Cluster, line: &str) -> Outcome {
@@ -59,7 +64,7 @@ fn run(cluster: &Cluster, line: &str) -> Outcome {
 #[test]
 fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() {
     let it = Move::to(Cluster::own(1));
-    let ids = [&["a"][..], &["a", "b"]].map(|fields| it.register(&it.source, "orders-value", fields));
+    let ids = [&["a"][..], &["a", "b"]].map(|fields| register(&it.source, "orders-value", fields));
     run(&it.source, "schema delete orders-value:1 --yes").success();
 
     let process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
@@ -77,8 +82,8 @@ fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() 
     );
     assert!(run(&it.destination, "config get --topic orders retention.ms -o json").success().contains("77000000"));
     run(&it.destination, "schema get orders-value:1").failure(exit::NOT_FOUND);
-    assert_eq!(it.register(&it.destination, "orders-value", &["a", "b"]), ids[1]);
-    assert!(!ids.contains(&it.register(&it.destination, "orders-value", &["a", "b", "c"])));
+    assert_eq!(register(&it.destination, "orders-value", &["a", "b"]), ids[1]);
+    assert!(!ids.contains(&register(&it.destination, "orders-value", &["a", "b", "c"])));
 
     run(&it.destination, "mirror delete shop --yes").success();
     run(&it.destination, "topic describe orders").success();
@@ -87,8 +92,8 @@ fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() 
 #[test]
 fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
     let it = Move::to(Cluster::own(1));
-    it.register(&it.source, "orders-value", &["a"]);
-    it.register(&it.destination, "other-value", &["z"]);
+    register(&it.source, "orders-value", &["a"]);
+    register(&it.destination, "other-value", &["z"]);
     run(&it.destination, "topic create orders").success();
     it.destination.await_topic("orders");
 
@@ -103,7 +108,7 @@ fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
 #[test]
 fn schemas_are_copied_only_into_the_registry_of_the_destination() {
     let it = Move::to(Cluster::own(1));
-    it.register(&it.source, "orders-value", &["a"]);
+    register(&it.source, "orders-value", &["a"]);
     let wrong_registry = format!("--registry {}", it.source.registry().unwrap());
     assert!(it.mirror(&format!("run shop --dry-run {wrong_registry}")).failure(exit::UNSAFE).contains("belongs to"));
 
@@ -112,12 +117,37 @@ fn schemas_are_copied_only_into_the_registry_of_the_destination() {
     it.mirror(&format!("promote shop --settle 100ms {wrong_registry}")).failure(exit::UNSAFE);
 }
 
+#[tokio::test]
+async fn a_source_that_is_lost_during_an_import_leaves_the_subjects_writable() {
+    let [source, destination] = [1, 1].map(Cluster::own);
+    register(&source, "orders-value", &["a"]);
+    let [source_registry, mut registry] = [&source, &destination].map(|cluster| {
+        let url = cluster.registry().unwrap();
+        Registry::new(&url, Location::Explicit, &BTreeMap::new(), Duration::from_secs(10)).unwrap()
+    });
+
+    let mut import = Import::new(source_registry);
+    let plan = import.plan(&mut registry).await.unwrap();
+    drop(source);
+    import.apply(&mut registry, &plan).await.unwrap_err();
+
+    assert_eq!(register(&destination, "orders-value", &["a", "b"]), 2);
+}
+
+#[test]
+fn a_mirror_with_too_many_replicas_names_the_flag() {
+    let it = Move::to(Cluster::own(1));
+    let error = it.mirror("run shop --replication-factor 3").failure(exit::USAGE);
+    assert!(error.contains("a lower --replication-factor"), "{error}");
+}
+
 #[test]
 fn commands_that_would_create_a_hidden_topic_say_why_it_exists() {
     let it = Move::to(Cluster::own(1));
     let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
     it.await_copy();
-    let file = it.dir.join("cluster.yaml");
+    let dir = TempDir::new("mirror");
+    let file = dir.join("cluster.yaml");
     std::fs::write(&file, "topics: [{ name: orders }]").unwrap();
 
     for line in ["topic create orders", &format!("apply {file} --dry-run")] {
