@@ -11,7 +11,7 @@ import { GROUP_ROLES, groupNotes, lagCaption, memberCaption, memberId, memberSta
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
 import { columnOf } from "./layout";
-import { fitMemberId } from "./member-names";
+import { fitMemberName, memberName } from "./member-names";
 
 /** The distance from a group's left edge to the center of its session rings. */
 export const RING_INSET = 8;
@@ -46,7 +46,6 @@ const groupLabel = (group: Group) =>
 const lagCaptions = ({ layout }: Layer, group: Group) =>
   layout.hide.includes("lag") ? "" : [lagCaption(group), number(group.lag)];
 const groupIds = ({ layout }: Layer) => layout.groups.map(({ group }) => group.id);
-const memberIds = ({ members }: Group) => members.map(({ id }) => id);
 const isBroken = ({ faults, state, error }: Member) => faults.length > 0 || state === "dead" || Boolean(error);
 
 function memberAppearance({ highlight, journey }: Layer, group: Group, member: Member): string {
@@ -58,7 +57,7 @@ function memberAppearance({ highlight, journey }: Layer, group: Group, member: M
 function memberLabel(group: Group, member: Member): string {
   if (group.state === NO_GROUP) return `${member.id} reads ${group.topic} without a group`;
   const isReading = member.state === "active" && !isBroken(member);
-  return `${group.id} ${member.id}${isReading ? ` reads ${list(member.assigned.map((id) => `P${id}`))}` : `, ${memberCaption(member)}`}`;
+  return `${group.id} ${memberName(member)}${isReading ? ` reads ${list(member.assigned.map((id) => `P${id}`))}` : `, ${memberCaption(member)}`}`;
 }
 
 /** Returns a consumer's captions, longest first. */
@@ -136,9 +135,9 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
 
 function Consumer({ group, place, ...layer }: Layer & { group: Group; place: MemberLayout }) {
   const { member, x, y, width, height } = place;
-  const name = fitMemberId(
-    member.id,
-    memberIds(group),
+  const name = fitMemberName(
+    member,
+    group.members,
     group.state === NO_GROUP ? width - 26 : Math.max(28, width / 2 - 4),
   );
   const indent = 20 + Math.max(22, textWidth(name, "label") + 6);
@@ -170,7 +169,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
   const { layout } = layer;
   const buttonsWidth = useButtonsWidth(group);
   const others = group.members.filter((member) => isBroken(member) || member.assigned.length === 0);
-  const rest = others.map((member) => `${member.id} ${memberStatus(member)}`.trim()).join(", ");
+  const rest = others.map((member) => `${memberName(member)} ${memberStatus(member)}`.trim()).join(", ");
   const restCount = count(others.length, "consumer") + (group.state === NO_GROUP ? "" : " not reading");
   return (
     <>
@@ -202,7 +201,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
               {fit(group.is_share ? ["shared"] : ["unassigned", "none"], layout.columnWidth - 4)}
             </text>
           );
-        const name = fitMemberId(member.id, memberIds(group), layout.columnWidth - 12);
+        const name = fitMemberName(member, group.members, layout.columnWidth - 12);
         return (
           <Selectable
             key={partition}

@@ -11,6 +11,7 @@ import {
   roleOf,
   type TopicPartition,
 } from "../cluster/entities";
+import { memberName } from "../cluster/member-names";
 import { groupTitle, producerTitle } from "../cluster/titles";
 import type { Broker, Config, Group, Id, Member, Producer, State, Topic } from "../contract";
 import { capitalize, count, duration, number } from "../text/format";
@@ -210,7 +211,7 @@ function describeMember(group: Group, member: Member, t_us: number): Description
     ? "It locks one record at a time."
     : "The committed offset is where reading resumes after a restart.";
   return {
-    title: `${member.id} of ${group.id}`,
+    title: `${memberName(member)} of ${group.id}`,
     what:
       condition === "idle"
         ? "An idle consumer. It has no partition, but may get one in a rebalance."

@@ -1,5 +1,5 @@
 import { expect, test } from "@playwright/test";
-import { fitMemberId } from "../../src/cluster/member-names";
+import { fitMemberName } from "../../src/cluster/member-names";
 import { summarizePartitions } from "../../src/console/topics/partition-list";
 import { splitName } from "../../src/console/ui/split-name";
 import { fitDistinctName, fitName } from "../../src/marks/measure";
@@ -45,5 +45,12 @@ test("names stay distinct if some of them share more words than others", () => {
 
 test("members are numbered where their generated ids would be illegible", () => {
   const ids = ["shop-7d9f8b6c5d-x2k9p-0b7e6c52-91d4-4f0a-8a3e-5c2d7f19e6b8", "4uDRoX07TgqgZctlLJ2bcg", "c7"];
-  expect(ids.map((id) => fitMemberId(id, ids, 30))).toEqual(["#1", "#2", "c7"]);
+  const members = ids.map((id) => ({ id }));
+  expect(members.map((member) => fitMemberName(member, members, 30))).toEqual(["#1", "#2", "c7"]);
+});
+
+test("a member whose id is random is named after its client", () => {
+  const member = { id: "4uDRoX07TgqgZctlLJ2bcg", client_id: "shop-x2k9p" };
+  expect(fitMemberName(member, [member], 25 * 8)).toBe("shop-x2k9p");
+  expect(fitMemberName(member, [member], 40 * 8)).toBe("shop-x2k9p (4uDRoX07TgqgZctlLJ2bcg)");
 });

@@ -68,7 +68,11 @@ export function withPrintableNames(state: State): State {
   const groups = state.groups.map((group) => ({
     ...group,
     id: printable(group.id),
-    members: group.members.map((member) => ({ ...member, id: printable(member.id) })),
+    members: group.members.map((member) => ({
+      ...member,
+      id: printable(member.id),
+      client_id: member.client_id && printable(member.client_id),
+    })),
     offsets: group.offsets.map((offsets) => ({ ...offsets, owner: offsets.owner && printable(offsets.owner) })),
   }));
   return { ...state, groups };

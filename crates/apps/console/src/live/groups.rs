@@ -99,7 +99,9 @@ fn member(member: &MemberDescription, group_state: &str, topic: &Arc<str>) -> Op
         "Stable" => MemberState::Idle,
         _ => MemberState::Joining,
     };
-    Some(Member { id: member.id.as_str().into(), state, assigned, ..Member::default() })
+
+    let client_id = Some(member.client_id.as_str().into());
+    Some(Member { id: member.id.as_str().into(), client_id, state, assigned, ..Member::default() })
 }
 
 fn offset(id: i32, lag: Option<&PartitionLag>) -> GroupOffset {

@@ -120,6 +120,9 @@ pub struct PartitionMove {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Member {
     pub id: Name,
+    /// The consumer's `client.id`. Only a real cluster reports it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<Name>,
     pub state: MemberState,
     pub assigned: Vec<i32>,
     pub faults: Vec<ActiveFault>,

@@ -58,7 +58,11 @@ fn single_node_reports_topics_and_groups_of_both_protocols() {
         "topics": [{ "id": "target", "rf": 1, "config": { "retention.ms": "-1" }, "partitions": [partition] }],
         "groups": [
             { "id": "classic", "topic": "target", "lag": 2, "offsets": [{ "committed": 1, "owner": null }] },
-            { "id": "new", "members": [{ "id": "m", "assigned": [0] }], "offsets": [{ "committed": null, "owner": "m" }] },
+            {
+                "id": "new",
+                "members": [{ "id": "m", "client_id": "test", "assigned": [0] }],
+                "offsets": [{ "committed": null, "owner": "m" }],
+            },
         ],
     });
     wait_for(&node, &json!({ "v": 1, "cluster": { "node": 1 }, "state": state }));
