@@ -14,7 +14,7 @@ use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
-use crate::metadata::{InternalTopic, MetadataCause, names};
+use crate::metadata::{InternalTopic, MetadataCause, TopicRef, Viewer, names};
 
 impl Controller {
     /// Handles CreatePartitions. Topics succeed or fail independently, and existing partitions do not change.
@@ -61,7 +61,7 @@ impl Controller {
         load: &mut LogDirLoad,
         quota: Option<&mut MutationQuota>,
     ) -> Result<(), ApiError> {
-        let (id, current, factor) = self.existing(&requested.name)?;
+        let (id, current, factor) = self.existing(&requested.name, cause)?;
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidPartitions, message));
         let count = usize::try_from(requested.count).unwrap_or(0);
         if count == current {
@@ -104,13 +104,14 @@ impl Controller {
         Ok(())
     }
 
-    fn existing(&self, name: &str) -> Result<(TopicId, usize, usize), ApiError> {
-        let topic = self.image.topics.by_name(name).ok_or_else(|| {
-            ApiError::new(
-                ErrorCode::UnknownTopicOrPartition,
-                "This server does not host this topic-partition.".to_string(),
-            )
-        })?;
+    fn existing(&self, name: &str, cause: &MetadataCause) -> Result<(TopicId, usize, usize), ApiError> {
+        // A hidden topic must keep the partitions of its source.
+        let client_id = if let MetadataCause::Request(caller) = cause { caller.client_id.as_deref() } else { None };
+        let viewer = Viewer::with_client_id(client_id);
+
+        let topic = viewer
+            .find(&self.image, TopicRef::Name(name))
+            .map_err(|code| ApiError::new(code, "This server does not host this topic-partition.".to_string()))?;
 
         // During a move, the replicas include both the old and the new ones.
         let factor = topic.partitions.first().map_or(1, |partition| partition.target_replicas().len());

@@ -36,6 +36,7 @@ mod transactions;
 use alloc::boxed::Box;
 use core::fmt;
 
+use ottla_access::acl::Operation;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
 
@@ -63,6 +64,14 @@ pub(crate) struct Check<'a> {
     pub(crate) auto_creates_topics: bool,
     /// Whether the client id is that of a topic restore.
     pub(crate) is_restore: bool,
+}
+
+impl Check<'_> {
+    /// Requires ALTER on the cluster from a restore or a mirror that changes its hidden topics. Its batches are not
+    /// validated and can include transaction markers, and its commits replace those of a group's members.
+    fn on_restore(&mut self) -> Result<(), ErrorCode> {
+        if self.is_restore { self.guard.on_cluster(Operation::Alter) } else { Ok(()) }
+    }
 }
 
 /// `Ok` if the rest of the request may be served. The optional function amends the response.

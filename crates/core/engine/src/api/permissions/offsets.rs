@@ -18,6 +18,7 @@ use crate::metadata::TopicIds;
 
 impl Authorize for OffsetCommitRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        check.on_restore()?;
         check.guard.on_group(Read, &self.group_id)?;
         let version = check.version;
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, topic| {

@@ -1,6 +1,6 @@
 //! Permissions of the APIs that read and write partitions.
 
-use ottla_access::acl::Operation::{Alter, ClusterAction, Delete, Describe, Read, Write};
+use ottla_access::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     DeleteRecordsRequest, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest,
@@ -17,8 +17,7 @@ use crate::metadata::TopicIds;
 impl Authorize for ProduceRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
         if check.is_restore {
-            // Its batches are not validated, and can include transaction markers.
-            check.guard.on_cluster(Alter)?;
+            check.on_restore()?;
         } else if has_transactional_batch(self) {
             let id = self.transactional_id.as_deref().ok_or(ErrorCode::TransactionalIdAuthorizationFailed)?;
             check.guard.on_transactional_id(Write, id)?;
@@ -92,6 +91,7 @@ impl Authorize for OffsetForLeaderEpochRequest {
 
 impl Authorize for DeleteRecordsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        check.on_restore()?;
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Delete, &it.name))
     }
 }

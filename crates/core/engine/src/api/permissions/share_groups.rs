@@ -90,6 +90,7 @@ impl Authorize for DescribeShareGroupOffsetsRequest {
 
 impl Authorize for AlterShareGroupOffsetsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        check.on_restore()?;
         check.guard.on_group(Read, &self.group_id)?;
 
         let denied = Denied::extract(&mut self.topics, |topic| {

@@ -19,10 +19,8 @@ use crate::metadata::{TopicRef, names};
 
 impl Authorize for CreateTopicsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
-        if check.is_restore {
-            // Fail before there is a topic that the restore may not fill.
-            check.guard.on_cluster(Alter)?;
-        }
+        // Fail before there is a topic that the restore may not fill.
+        check.on_restore()?;
 
         let access = check.guard.access;
         // A broker auto-creates topics under its own principal, so accept CLUSTER_ACTION in place of CREATE. This
@@ -51,6 +49,7 @@ impl Authorize for CreateTopicsRequest {
 
 impl Authorize for CreatePartitionsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        check.on_restore()?;
         let duplicates = duplicates(self.topics.iter().map(|topic| &topic.name));
         each(self, check, (|it| &mut it.topics, |it| &mut it.results), |guard, topic| {
             if duplicates.contains(&topic.name) { Ok(()) } else { guard.on_topic(Alter, &topic.name) }

@@ -11,14 +11,15 @@ use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::DiskJob;
+use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_protocol::messages::{
-    CreateTopicsRequest, DeleteRecordsRequest, DescribeTopicPartitionsRequest, FindCoordinatorRequest,
-    ListOffsetsRequest, MetadataRequest, ProduceRequest, WriteTxnMarkersRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DescribeTopicPartitionsRequest,
+    FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, ProduceRequest, WriteTxnMarkersRequest,
 };
 use ottla_protocol::records::patch;
 use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
@@ -88,7 +89,7 @@ fn publish(m: &mut TestNode) {
 }
 
 /// Returns the results of the requests that both a restore and an ordinary client send.
-fn shared_requests(m: &mut TestNode) -> [ErrorCode; 5] {
+fn shared_requests(m: &mut TestNode) -> [ErrorCode; 6] {
     let topics = Some(vec![MetadataRequestTopic { name: Some("orders".into()), ..Default::default() }]);
     let metadata = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
     let partitions = vec![ListOffsetsPartition { timestamp: -1, current_leader_epoch: -1, ..Default::default() }];
@@ -97,10 +98,13 @@ fn shared_requests(m: &mut TestNode) -> [ErrorCode; 5] {
     let partitions = vec![DeleteRecordsPartition::default()];
     let topics = vec![DeleteRecordsTopic { name: "orders".into(), partitions, ..Default::default() }];
     let trim = DeleteRecordsRequest { topics, ..Default::default() };
+    let topic = CreatePartitionsTopic { name: "orders".into(), count: 2, assignments: None, ..Default::default() };
+    let grow = CreatePartitionsRequest { topics: vec![topic], validate_only: true, ..Default::default() };
     [
         code(m.call(12, metadata).topics[0].error_code),
         code(m.call(7, list).topics[0].partitions[0].error_code),
         code(m.call(2, trim).topics[0].partitions[0].error_code),
+        code(m.call(3, grow).results[0].error_code),
         code_of(&m.request(8, commit_of("readers", 1))),
         append(m, 0, batches_at(&[0])),
     ]
@@ -109,7 +113,7 @@ fn shared_requests(m: &mut TestNode) -> [ErrorCode; 5] {
 fn assert_client_sees(m: &mut TestNode, is_visible: bool) {
     m.client_id = "test";
     let expected = if is_visible { ErrorCode::None } else { UNKNOWN };
-    assert_eq!(shared_requests(m), [expected; 5]);
+    assert_eq!(shared_requests(m), [expected; 6]);
     assert_eq!(code(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code), expected);
     let topic = WritableTxnMarkerTopic { name: "orders".into(), partition_indexes: vec![0], ..Default::default() };
     let markers = vec![WritableTxnMarker { topics: vec![topic], ..Default::default() }];
@@ -125,16 +129,16 @@ fn assert_client_sees(m: &mut TestNode, is_visible: bool) {
 #[test]
 fn a_topic_exists_either_for_its_restore_or_for_clients() {
     let mut m = node();
-    assert_eq!(shared_requests(&mut m), [ErrorCode::None; 5]);
+    assert_eq!(shared_requests(&mut m), [ErrorCode::None; 6]);
     m.client_id = "ottla-restore:2";
-    assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+    assert_eq!(shared_requests(&mut m), [UNKNOWN; 6]);
     assert_client_sees(&mut m, false);
     m.restart();
     assert_client_sees(&mut m, false);
     publish(&mut m);
     assert_client_sees(&mut m, true);
     m.client_id = RESTORE;
-    assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+    assert_eq!(shared_requests(&mut m), [UNKNOWN; 6]);
 }
 
 #[test]
@@ -236,10 +240,12 @@ fn a_restore_needs_alter_on_the_cluster_and_an_ordinary_topic() {
     };
     let mut m = node();
     allow(&mut m, Operation::All, ResourceType::Topic, "*");
-    assert_eq!(append(&mut m, 0, batches_at(&[0])), ErrorCode::ClusterAuthorizationFailed);
+    allow(&mut m, Operation::All, ResourceType::Group, "*");
+    let [_, _, changes @ ..] = shared_requests(&mut m);
+    assert_eq!(changes, [ErrorCode::ClusterAuthorizationFailed; 4]);
     assert_eq!(create(&mut m, "other"), ErrorCode::ClusterAuthorizationFailed);
     allow(&mut m, Operation::Alter, ResourceType::Cluster, CLUSTER_NAME);
-    assert_eq!(append(&mut m, 0, batches_at(&[0])), ErrorCode::None);
+    assert_eq!(shared_requests(&mut m), [ErrorCode::None; 6]);
     assert_eq!(create(&mut m, "other"), ErrorCode::None);
     assert_eq!(create(&mut m, "__transaction_state"), ErrorCode::InvalidTopicException);
 }
@@ -299,7 +305,7 @@ fn a_higher_generation_fences_a_mirror_in_all_of_its_topics_for_good() {
 
     for fenced in ["ottla-restore:mirror:shop:5", "ottla-restore:mirror:other", RESTORE, "test"] {
         m.client_id = fenced;
-        assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+        assert_eq!(shared_requests(&mut m), [UNKNOWN; 6]);
         assert_eq!(code(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code), UNKNOWN);
     }
 }
