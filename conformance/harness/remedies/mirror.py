@@ -3,10 +3,13 @@
 import json
 import subprocess
 
+from confluent_kafka import Producer
+
 from ..paths import run, spawn, wait_until
 from .nodes import DrillCluster
 
 NAME, TOPIC = "shop", "orders"
+SOURCE_SETTINGS = {"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
 
 
 class Mirror:
@@ -14,7 +17,7 @@ class Mirror:
 
     def __init__(self, directory, cleanup, destination, source_settings=(), topic_options=()):
         self.dir, self.cleanup, self.destination = directory, cleanup, destination
-        self.source = DrillCluster(directory / "source", settings=source_settings)
+        self.source = DrillCluster(directory / "source", settings=SOURCE_SETTINGS | dict(source_settings))
         self.source_registry = self.source.fix_registry_port()
         cleanup.callback(self.source.kill_all)
         self.source.start()
@@ -31,6 +34,16 @@ class Mirror:
         values = [f"{len(self.values) + number:0100}" for number in range(count)]
         run(*self.source.command("produce", TOPIC), input="\n".join(values) + "\n")
         self.values += values
+
+    def begin_transaction(self, topic):
+        """Writes the value "open" to the source in a transaction, and returns its producer."""
+        config = {"bootstrap.servers": self.source.bootstrap, "transaction.timeout.ms": 600_000}
+        producer = Producer(config | {"transactional.id": topic})
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        producer.produce(topic, "open")
+        assert producer.flush(60) == 0
+        return producer
 
     def command(self, verb, *flags):
         """Returns a command that names the source."""

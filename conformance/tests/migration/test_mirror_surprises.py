@@ -4,15 +4,13 @@ import json
 import urllib.request
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, TopicPartition
 
 from harness.paths import HarnessError, wait_until
 from harness.remedies.mirror import NAME, TOPIC, Mirror
 from harness.remedies.nodes import DrillCluster
 
 pytestmark = [pytest.mark.migration, pytest.mark.soak]
-
-SETTINGS = {"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
 
 
 @pytest.fixture
@@ -24,7 +22,7 @@ def mirror(directory, cleanup):
     destination.start()
     destination.environment["OTTLA_REGISTRY"] = registry
 
-    mirror = Mirror(directory, cleanup, destination, SETTINGS)
+    mirror = Mirror(directory, cleanup, destination)
     mirror.source.ottla("topic", "create", "other", "--partitions", 1)
     mirror.source.ottla("group", "seek", "billing", "--create", "--topic", TOPIC, "--to", 5, "--yes")
     return mirror
@@ -33,16 +31,6 @@ def mirror(directory, cleanup):
 def restart(mirror, *flags):
     mirror.process.kill()
     mirror.start(*flags)
-
-
-def begin_transaction(mirror, topic):
-    config = {"bootstrap.servers": mirror.source.bootstrap, "transaction.timeout.ms": 600_000}
-    producer = Producer(config | {"transactional.id": topic})
-    producer.init_transactions(60)
-    producer.begin_transaction()
-    producer.produce(topic, "open")
-    assert producer.flush(60) == 0
-    return producer
 
 
 def call(url, method="GET", body=None):
@@ -69,8 +57,17 @@ def test_mirror_names_a_group_that_it_no_longer_follows(mirror):
     assert "keep older offsets" in mirror.promote()
 
 
+def test_mirror_process_exits_without_an_error_after_a_deletion(mirror):
+    """A supervisor would restart a process that fails, and so create the mirror again."""
+    mirror.start()
+    mirror.await_copy()
+
+    mirror.destination.ottla("mirror", "delete", NAME, "--yes")
+    assert mirror.process.wait(180) == 0
+
+
 def test_mirror_ignores_the_transactions_of_other_topics(mirror):
-    producer = begin_transaction(mirror, "other")
+    producer = mirror.begin_transaction("other")
     consumer = Consumer({"bootstrap.servers": mirror.source.bootstrap, "group.id": "other-team"})
     producer.send_offsets_to_transaction([TopicPartition("other", 0, 1)], consumer.consumer_group_metadata(), 60)
     consumer.close()
@@ -81,7 +78,7 @@ def test_mirror_ignores_the_transactions_of_other_topics(mirror):
 
 
 def test_mirror_says_which_transaction_holds_back_the_groups(mirror):
-    begin_transaction(mirror, "other")
+    mirror.begin_transaction("other")
     mirror.start()
     mirror.await_status(lambda status: status.get("open_transactions") == ["other"])
 

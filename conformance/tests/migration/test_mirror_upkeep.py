@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from harness.paths import wait_until
+from harness.brokers import ottla_binary
+from harness.paths import run, spawn, wait_until
 from harness.remedies.mirror import TOPIC, Mirror
 from harness.remedies.nodes import DrillCluster
 
@@ -75,3 +76,31 @@ def test_mirror_copies_tiered_records(directory, cleanup):
     mirror.start()
     mirror.await_copy()
     mirror.promote()
+
+
+def test_mirror_continues_a_transaction_after_a_restore_of_its_cluster(directory, cleanup):
+    (bucket := directory / "bucket").mkdir()
+    store = f"--set=ottla.remote.storage.url={bucket}"
+    settings = {"ottla.remote.storage.url": bucket, "ottla.backup.interval.ms": 1000}
+    cluster = start_destination(directory, cleanup, settings=settings)
+    mirror = Mirror(directory, cleanup, cluster)
+    producer = mirror.begin_transaction(TOPIC)
+    mirror.values.append("open")
+    mirror.start()
+    mirror.await_copy()
+
+    cluster.ottla("backup", "now")
+    cluster.kill_all()
+    producer.commit_transaction(60)
+
+    data = f"--data={directory / 'restored'}"
+    run(ottla_binary(), "restore", bucket, data)
+    ports = [f"--port={cluster.brokers[0].port}", "--listen=127.0.0.1", "--http-port=0", "--no-registry"]
+    restored = spawn([ottla_binary(), "start", data, store, *ports], directory / "restored.log", cluster.environment)
+    cleanup.callback(restored.kill)
+
+    # The commit marker has an offset too.
+    mirror.await_status(lambda status: status["topics"][0]["copied"] == len(mirror.values) + 1)
+    mirror.run("verify")
+    mirror.promote()
+    assert "open" in cluster.ottla("consume", TOPIC, "--exit-at-end", "-X", "isolation.level=read_committed").split()

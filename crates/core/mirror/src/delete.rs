@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::environment::Environment;
 use crate::error::Result;
+use crate::promote::seal_and_publish;
 use crate::state::Phase;
 use crate::state_topic::{Reader, Writer};
 
@@ -31,7 +32,8 @@ pub async fn delete(env: &dyn Environment, name: &str) -> Result<()> {
             state.phase = Phase::Deleting;
             writer.save(&mut state).await?;
         }
-        Phase::Promoted | Phase::Deleting => {}
+        Phase::Promoted => _ = seal_and_publish(&writer, &state).await?,
+        Phase::Deleting => {}
     }
 
     let mut topics = writer.retry(async || writer.reader.own_metadata().await).await?.topics;

@@ -192,20 +192,28 @@ async fn catch_up(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
 async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
     let mut aborted_transactions = 0;
     match state.phase {
-        Phase::Promoting => {
-            aborted_transactions = seal(&writer, &state).await?;
-            publish(&writer).await?;
+        Phase::Promoting | Phase::Promoted => {
+            aborted_transactions = seal_and_publish(&writer, &state).await?;
 
             state.phase = Phase::Promoted;
             writer.save(&mut state).await?;
             await_publication(&writer).await;
         }
-        Phase::Promoted => {}
         Phase::Copying | Phase::Deleting => state.check_is_copying(writer.name())?,
     }
 
     let status = Status::of(writer.name(), &state, state.saved_at);
     Ok(Promotion { status, aborted_transactions })
+}
+
+/// Makes the hidden copies usable, and returns the number of aborted transactions.
+///
+/// There may be such copies even in [`Phase::Promoted`], because a restore or a quorum recovery can leave metadata that
+/// is older than the state.
+pub(crate) async fn seal_and_publish(writer: &Writer<'_>, state: &State) -> Result<usize> {
+    let aborted_transactions = seal(writer, state).await?;
+    publish(writer).await?;
+    Ok(aborted_transactions)
 }
 
 /// Aborts the open transactions, which would block `read_committed` forever. Returns their number.

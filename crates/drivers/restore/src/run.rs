@@ -12,7 +12,7 @@ use ottla_protocol::log::{LogId, LogOpen, LogWrite, PendingBatch, StorageError};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_protocol::remote::{HistoryId, RemoteSegment};
 use ottla_storage::LogManager;
-use ottla_storage::remote::{At, PartitionPlan, RemoteStorage, RestoredLog, UsedIds};
+use ottla_storage::remote::{At, OpenTransactions, PartitionPlan, RemoteStorage, RestoredLog, UsedIds};
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};
@@ -228,15 +228,20 @@ impl Attempt<'_> {
             if has_offsets { self.source.limit_offsets(topic, batch, earlier).unwrap_or_default() } else { batch }
         };
 
-        let leader = (self.issued.first_epoch(), self.host.now);
+        // A mirror continues at the end of its copy, so a marker would take the offset of one of the source's records.
+        // Its promotion aborts what is still open.
+        let is_hidden = self.source.image().configs.restore_id(&topic.name).is_some();
+        let transactions =
+            if is_hidden { OpenTransactions::Keep } else { OpenTransactions::Abort(self.issued.first_epoch()) };
+        let ending = (transactions, self.host.now);
         let storage = &self.host.storage;
 
         // An earlier attempt may have limited the offsets to other ends, or have had records without their tombstones.
         if has_offsets || open.config.cleanup_policy.compact {
-            storage.restore(&self.restore.backup, &PartitionPlan::empty(log), open.clone(), leader, &rewrite).await?;
+            storage.restore(&self.restore.backup, &PartitionPlan::empty(log), open.clone(), ending, &rewrite).await?;
         }
 
-        storage.restore(&self.restore.backup, plan, open, leader, &rewrite).await
+        storage.restore(&self.restore.backup, plan, open, ending, &rewrite).await
     }
 
     /// Returns the partitions of the internal topics that have no backup.

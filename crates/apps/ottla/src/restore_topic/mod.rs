@@ -17,6 +17,7 @@ use ottla_cli::{ClientArgs, Clients, parse_setting};
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Target};
 use ottla_operations::restores::restore_id;
+use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::ids::TopicId;
 use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
@@ -246,6 +247,10 @@ impl Attempt<'_> {
     /// An unfinished attempt, which has the restore id `id`, continues with its own restore point.
     async fn continue_plan(&self, id: &str) -> anyhow::Result<TopicRestore> {
         let name = self.name;
+        if let Some(MirrorId { name: mirror, .. }) = MirrorId::parse(id) {
+            bail!("the topic {name} is a hidden copy of the mirror {mirror}. Promote or delete that mirror first");
+        }
+
         let (own_point, own_topic) = TopicRestore::parse_id(id).unzip();
         let at = if self.from.at == At::Latest { own_point.unwrap_or(At::Latest) } else { self.from.at };
 

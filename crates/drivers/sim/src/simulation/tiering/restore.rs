@@ -11,7 +11,9 @@ use ottla_protocol::log::{
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome};
-use ottla_storage::remote::{At, Backup, PartitionPlan, RemoteConfig, RemoteStorage, RestorePoint, SelectError};
+use ottla_storage::remote::{
+    At, Backup, OpenTransactions, PartitionPlan, RemoteConfig, RemoteStorage, RestorePoint, SelectError,
+};
 use ottla_storage::{LogManager, MemDisk};
 
 use super::super::backup_requests::SeenPoint;
@@ -140,8 +142,8 @@ impl Simulation {
         });
 
         let open = LogOpen { log, topic: Arc::clone(&topic.name), config, log_dir: None, has_remote_leader: false };
-        let leader = (LeaderEpoch::new(i32::MAX), Timestamp::new(self.wall()));
-        let restored = storage.restore(backup, plan, open.clone(), leader, &|batch| batch);
+        let ending = (OpenTransactions::Abort(LeaderEpoch::new(i32::MAX)), Timestamp::new(self.wall()));
+        let restored = storage.restore(backup, plan, open.clone(), ending, &|batch| batch);
         let restored = at_once(restored).map_err(|error| format!("fails: {error}"))?;
 
         let state = logs.open(&open).map_err(|error| format!("cannot be opened: {error}"))?;

@@ -41,7 +41,7 @@ use std::sync::Arc;
 pub use self::catalog::UsedIds;
 pub use self::plan::{Loss, PartitionPlan};
 pub use self::point::{At, RestorePoint, SelectError};
-pub use self::restore::RestoredLog;
+pub use self::restore::{OpenTransactions, RestoredLog};
 pub use self::undo::Deletion;
 pub use self::verify::Verification;
 pub(super) use self::writer::Writer;

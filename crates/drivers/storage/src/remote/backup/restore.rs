@@ -27,9 +27,17 @@ pub struct RestoredLog {
     pub loss: Option<Loss>,
 }
 
+/// What a restore does with the transactions that are open at the end of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OpenTransactions {
+    /// Appends their abort markers in this leader epoch, which must be later than any of the source.
+    Abort(LeaderEpoch),
+    /// Leaves them open, for a log whose next offsets belong to the records of another one.
+    Keep,
+}
+
 impl RemoteStorage {
-    /// Writes the log that `plan` describes, and aborts its open transactions in `leader_epoch`. That must be later
-    /// than any epoch of the source. Continues where an earlier call has stopped.
+    /// Writes the log that `plan` describes, and commits it. Continues where an earlier call has stopped.
     ///
     /// `rewrite` may replace a batch with one that has the same offsets, and is called for each one that is downloaded.
     ///
@@ -40,7 +48,7 @@ impl RemoteStorage {
         backup: &Backup,
         plan: &PartitionPlan,
         open: LogOpen,
-        (leader_epoch, now): (LeaderEpoch, Timestamp),
+        (transactions, now): (OpenTransactions, Timestamp),
         rewrite: &(dyn Fn(Bytes) -> Bytes + Sync),
     ) -> Outcome<RestoredLog> {
         let log = plan.log;
@@ -64,7 +72,7 @@ impl RemoteStorage {
         }
 
         let logs = Arc::clone(&self.logs);
-        let restored = self.blocking(move || finish(&logs, (log, log_dir), start..end, leader_epoch, now)).await?;
+        let restored = self.blocking(move || finish(&logs, (log, log_dir), start..end, transactions, now)).await?;
         Ok(RestoredLog { loss, ..restored })
     }
 
@@ -138,23 +146,39 @@ fn append(logs: &LogManager, write: &LogWrite, restored: Range<Offset>) -> Outco
     Ok(logs.append(write)?.log_end_offset)
 }
 
-/// Aborts the open transactions, which would hold back the last stable offset forever, and commits the log.
-fn finish(
+/// Returns a marker from `end` on for each open transaction, which would hold back the last stable offset forever.
+fn abort_markers(
     logs: &LogManager,
-    (log, log_dir): (LogId, Uuid),
-    offsets: Range<Offset>,
+    log: LogId,
+    end: Offset,
     epoch: LeaderEpoch,
     now: Timestamp,
-) -> Outcome<RestoredLog> {
+) -> Outcome<Vec<PendingBatch>> {
     let producers = logs.inspect_log(log, |log| Ok(log.derived().producers()))?;
     let open = producers.iter().filter(|(_, state)| state.current_txn_first_offset.is_some());
     let mut batches = Vec::new();
-    for ((producer_id, state), offset) in open.zip(offsets.end.get()..) {
+    for ((producer_id, state), offset) in open.zip(end.get()..) {
         let coordinator_epoch = state.coordinator_epoch.unwrap_or(0);
         let marker = EndTxn { producer_id, producer_epoch: state.epoch, coordinator_epoch, timestamp: now };
         let batch = end_txn_batch(&marker, TransactionResult::Abort);
         batches.extend(PendingBatch::parse(batch, Offset::new(offset), epoch));
     }
+
+    Ok(batches)
+}
+
+/// Deals with the open transactions, and commits the log.
+fn finish(
+    logs: &LogManager,
+    (log, log_dir): (LogId, Uuid),
+    offsets: Range<Offset>,
+    transactions: OpenTransactions,
+    now: Timestamp,
+) -> Outcome<RestoredLog> {
+    let batches = match transactions {
+        OpenTransactions::Abort(epoch) => abort_markers(logs, log, offsets.end, epoch, now)?,
+        OpenTransactions::Keep => Vec::new(),
+    };
 
     let aborted_transactions = batches.len();
     let end =
