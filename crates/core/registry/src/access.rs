@@ -57,7 +57,7 @@ impl Guard<'_> {
             }
             // IMPORT mode needs `Administer`, because it lets the client choose ids, which all subjects of the context
             // share.
-            Operation::SetMode(_, Some(Mode::Import)) | Operation::DeleteContext(_) => {
+            Operation::SetMode(_, Some(Mode::Import)) | Operation::DeleteContext(_) | Operation::SkipIds(..) => {
                 self.require(Permission::Administer)
             }
             Operation::UpdateConfig(scope, _)
@@ -210,6 +210,7 @@ mod tests {
             ("GET", "/config/other-key", ""),
             ("PUT", "/config", r#"{"compatibility":"NONE"}"#),
             ("PUT", "/mode/mine", r#"{"mode":"IMPORT"}"#),
+            ("PUT", "/ottla/issued-ids/team", r#"{"maxId":7}"#),
         ] {
             assert_eq!(status(method, path, body), 403, "{method} {path}");
         }

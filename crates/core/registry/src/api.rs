@@ -75,6 +75,7 @@ pub(crate) fn handle(
         Operation::DeleteMode(scope) => settings::delete_mode(state, scope, query)?,
         Operation::ListContexts => contexts::list(state, query, guard).into(),
         Operation::DeleteContext(name) => contexts::delete(state, name)?,
+        Operation::SkipIds(name, max_id) => contexts::skip_ids(state, name, *max_id)?,
     })
 }
 
@@ -227,6 +228,7 @@ impl Request {
             Operation::Subject(_, SubjectOperation::Register(_) | SubjectOperation::ChangeTags(..))
                 | Operation::UpdateConfig(..)
                 | Operation::SetMode(_, Some(_))
+                | Operation::SkipIds(..)
         );
         if !adds_state {
             return 0;

@@ -1,6 +1,6 @@
-//! Keeps a restored registry from issuing the schema ids of its source again (ADR 0026).
+//! Keeps a restored or mirrored registry from issuing the schema ids of its source again (ADR 0026 and 0042).
 //!
-//! Records elsewhere may have ids that the backup lacks. They must fail to decode, rather than get another schema.
+//! Records may have ids that the backup or the copy lacks. They must fail to decode, rather than get another schema.
 
 use ottla_collections::OrdMap;
 

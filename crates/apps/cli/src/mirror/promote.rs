@@ -134,7 +134,8 @@ fn report(Promotion { status, aborted_transactions }: &Promotion) -> Report {
             .push(format!("{}, aborted at the ends of partitions", plural(*aborted_transactions, "open transaction")));
     }
     if status.settings.copies_schemas {
-        missing.push("schemas from the last minute of the copy".to_owned());
+        missing
+            .push("schemas from the last minute of the copy, so records with their ids cannot be decoded".to_owned());
     }
 
     let missing = format!("These may be missing:\n  - {}", missing.join("\n  - "));

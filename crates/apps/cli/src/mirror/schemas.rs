@@ -12,7 +12,7 @@ pub(super) struct Schemas {
 }
 
 impl Schemas {
-    pub(super) const fn new(source: Registry, args: RegistryArgs) -> Self {
+    pub(super) fn new(source: Registry, args: RegistryArgs) -> Self {
         Self { import: Import::new(source), args }
     }
 
@@ -20,6 +20,11 @@ impl Schemas {
     pub(super) async fn plan(&mut self, cx: &Context) -> Result<ImportPlan> {
         let mut destination = self.connect(cx).await?;
         Ok(self.import.plan(&mut destination).await?)
+    }
+
+    /// Keeps the destination from issuing the ids of the last plan, or those that follow them. Each copy does so too.
+    pub(super) async fn skip_ids(&self, cx: &Context) -> Result<()> {
+        Ok(self.import.skip_ids(&mut self.connect(cx).await?).await?)
     }
 
     /// Copies what the destination lacks, and returns what that was.

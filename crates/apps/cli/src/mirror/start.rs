@@ -84,7 +84,8 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
     };
 
     // A restart with the same flags must work even while the source is down.
-    if args.dry_run.is_set() || existing.is_none_or(|status| status.settings != settings) {
+    let has_new_settings = existing.is_none_or(|status| status.settings != settings);
+    if args.dry_run.is_set() || has_new_settings {
         source.check(&admin).await?;
         check_plan(cx, &driver, name, &settings, schemas.as_mut()).await?;
     }
@@ -92,14 +93,24 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
         return Ok(());
     }
 
-    driver.show_progress("Copying");
-    tokio::select! {
-        result = Box::pin(ottla_mirror::run(&driver, name, &settings)) => result?,
-        never = Box::pin(follow_schemas(cx, &driver, name, schemas)) => match never {},
+    // Records may arrive before their schemas.
+    if has_new_settings && let Some(schemas) = &schemas {
+        schemas.skip_ids(cx).await?;
     }
 
+    driver.show_progress("Copying");
+    let result = tokio::select! {
+        result = Box::pin(ottla_mirror::run(&driver, name, &settings)) => result,
+        never = Box::pin(follow_schemas(cx, &driver, name, schemas)) => match never {},
+    };
+
     driver.hide_progress();
-    cx.note(format!("The mirror {name} has been promoted."));
+    match result {
+        Ok(()) => cx.note(format!("The mirror {name} has been promoted.")),
+        // After a failure, a supervisor would restart the command, and so create the mirror again.
+        Err(ottla_mirror::Error::NotFound(_)) => cx.note(format!("The mirror {name} has been deleted.")),
+        Err(error) => return Err(error.into()),
+    }
     Ok(())
 }
 

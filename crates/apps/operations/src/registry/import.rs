@@ -6,9 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hyper::Method;
+use serde::Deserialize as _;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
+use super::references::context_prefix;
 use super::{Entry, Error, ErrorKind, Registry, Result, escape, if_found, qualified_subject, unexpected_response};
 
 /// Selects the subjects of all contexts.
@@ -25,6 +27,8 @@ pub struct Import {
     source: Registry,
     /// The versions that are known to be in the destination, so that they are not read again.
     copied: BTreeSet<Name>,
+    /// The highest id that each of the source's contexts is known to have issued, by the prefix of its subjects.
+    max_ids: BTreeMap<String, i32>,
 }
 
 /// What an import would change.
@@ -103,8 +107,8 @@ impl ImportPlan {
 impl Import {
     /// Prepares to copy `source`, which is only read.
     #[must_use]
-    pub const fn new(source: Registry) -> Self {
-        Self { source, copied: BTreeSet::new() }
+    pub fn new(source: Registry) -> Self {
+        Self { source, copied: BTreeSet::new(), max_ids: BTreeMap::from([(context_prefix(""), 0)]) }
     }
 
     /// Compares the registries.
@@ -144,8 +148,37 @@ impl Import {
             }
         }
 
+        self.read_max_ids().await?;
         plan.names = names;
         Ok(plan)
+    }
+
+    /// Makes the destination issue only ids far above those that the last plan has seen. If the source is lost, records
+    /// may have the id of a schema that was not copied, and must not be decoded with another one.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn skip_ids(&self, destination: &mut Registry) -> Result<()> {
+        for (context, max_id) in &self.max_ids {
+            let path = format!("/ottla/issued-ids/{}", escape(context));
+            let result = destination.put::<IgnoredAny>(&path, &json!({ "maxId": max_id })).await;
+            result.map_err(|error| error.context("cannot reserve the source's schema ids"))?;
+        }
+        Ok(())
+    }
+
+    /// The source may have deleted or skipped higher ids than those of its versions.
+    async fn read_max_ids(&mut self) -> Result<()> {
+        for (context, max_id) in self.max_ids.iter_mut().filter(|(_, id)| **id > 0) {
+            let path = format!("/schemas/ids/{max_id}?subject={}&fetchMaxId=true", escape(context));
+            let schema = if_found(self.source.get::<Value>(&path).await)?.unwrap_or_default();
+
+            // Some registries do not know the parameter.
+            if let Ok(reported) = i32::deserialize(&schema["maxId"]) {
+                *max_id = reported.max(*max_id);
+            }
+        }
+        Ok(())
     }
 
     /// Copies the versions, the soft deletions, and each subject's config.
@@ -158,29 +191,27 @@ impl Import {
             return Err(Error::new(ErrorKind::Conflict, message).why(crate::text::abbreviate(&plan.conflicts)));
         }
 
+        self.skip_ids(destination).await?;
+
         // The import mode ends before the next request to the source. If the source is lost at that point, the
         // applications must still be able to register schemas after a forced promotion.
-        let mut importing = BTreeSet::new();
+        let mut importing = ImportMode::default();
         let written = self.write_versions(destination, plan, &mut importing).await;
-        for subject in importing {
-            set_mode(destination, subject, None).await?;
-        }
+        importing.end(destination).await?;
         written?;
 
         self.copy_settings(destination, &plan.names).await
     }
 
-    /// Imports and deletes versions. Adds each subject that it puts into `IMPORT` mode to `importing`.
+    /// Imports and deletes versions.
     async fn write_versions<'a>(
         &mut self,
         destination: &mut Registry,
         plan: &'a ImportPlan,
-        importing: &mut BTreeSet<&'a str>,
+        importing: &mut ImportMode<'a>,
     ) -> Result<()> {
         for name @ (subject, number) in plan.in_order() {
-            if importing.insert(subject) {
-                set_mode(destination, subject, Some("IMPORT")).await?;
-            }
+            importing.move_to(destination, subject).await?;
 
             let path = format!("/subjects/{}/versions", escape(subject));
             let body = plan.missing[name].body.to_string().into();
@@ -194,9 +225,7 @@ impl Import {
         let mut deletions = Vec::from_iter(&plan.deletions);
         deletions.sort_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
         for (subject, number) in deletions {
-            if importing.insert(subject) {
-                set_mode(destination, subject, Some("IMPORT")).await?;
-            }
+            importing.move_to(destination, subject).await?;
             destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;
         }
 
@@ -213,6 +242,8 @@ impl Import {
         let (subject, number) = name;
         let Some(original) = version(&mut self.source, name).await? else { return Ok(()) };
         let id = original.entry.id.ok_or_else(unexpected_response)?;
+        let max_id = self.max_ids.entry(context_prefix(subject)).or_default();
+        *max_id = id.max(*max_id);
 
         if is_present {
             let copy = version(destination, name).await?;
@@ -260,6 +291,31 @@ impl Import {
             }
         }
 
+        Ok(())
+    }
+}
+
+/// The subject that is in `IMPORT` mode. There is only one, because a process that is killed leaves it so.
+#[derive(Default)]
+struct ImportMode<'a>(Option<&'a str>);
+
+impl<'a> ImportMode<'a> {
+    async fn move_to(&mut self, destination: &mut Registry, subject: &'a str) -> Result<()> {
+        if self.0 == Some(subject) {
+            return Ok(());
+        }
+
+        self.end(destination).await?;
+        self.0 = Some(subject);
+        set_mode(destination, subject, Some("IMPORT")).await
+    }
+
+    async fn end(&mut self, destination: &mut Registry) -> Result<()> {
+        if let Some(subject) = self.0 {
+            set_mode(destination, subject, None).await?;
+        }
+
+        self.0 = None;
         Ok(())
     }
 }

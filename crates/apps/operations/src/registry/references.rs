@@ -103,6 +103,11 @@ pub fn qualified_subject(subject: &str, referrer: &str) -> String {
     if context.is_empty() && !name.starts_with(":.") { name.to_owned() } else { format!(":.{context}:{name}") }
 }
 
+/// Returns `:.CONTEXT:`, which stands for the context of a subject.
+pub(super) fn context_prefix(subject: &str) -> String {
+    format!(":.{}:", split_context(subject).map_or("", |(context, _)| context))
+}
+
 /// Splits `:.CONTEXT:NAME`.
 fn split_context(subject: &str) -> Option<(&str, &str)> {
     subject.strip_prefix(":.")?.split_once(':')

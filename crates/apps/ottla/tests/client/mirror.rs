@@ -131,7 +131,45 @@ async fn a_source_that_is_lost_during_an_import_leaves_the_subjects_writable() {
     drop(source);
     import.apply(&mut registry, &plan).await.unwrap_err();
 
-    assert_eq!(register(&destination, "orders-value", &["a", "b"]), 2);
+    assert!(register(&destination, "orders-value", &["a", "b"]).is_number());
+}
+
+/// A record with such an id must fail to decode, rather than get another schema.
+#[test]
+fn a_forced_promotion_never_issues_the_id_of_a_schema_that_was_not_copied() {
+    let it = Move::to(Cluster::own(1));
+    let subjects = ["orders-value", ":.team:orders-value", ":.new:orders-value"];
+    for subject in &subjects[..2] {
+        register(&it.source, subject, &["a"]);
+    }
+
+    let process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
+    it.await_copy();
+    wait_until(|| run(&it.destination, "schema get :.team:orders-value").code == exit::SUCCESS);
+    run(&it.destination, "mirror promote shop --force --yes").success();
+    process.wait().success();
+
+    for subject in subjects {
+        let [lost, issued] = [&it.source, &it.destination].map(|cluster| register(cluster, subject, &["a", "b"]));
+        assert!(issued.as_i64() > lost.as_i64(), "{subject} has issued {issued} again");
+    }
+}
+
+/// A restore or a quorum recovery can leave metadata that is older than the mirror's state.
+#[test]
+fn a_copy_that_is_hidden_again_after_the_promotion_can_be_published() {
+    let it = Move::to(Cluster::own(1));
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop").split(' ')));
+    it.await_copy();
+    it.mirror("promote shop --settle 100ms").success();
+
+    for (topic, command) in [("first", "mirror promote shop"), ("second", "mirror delete shop --yes")] {
+        let id = "ottla-restore:mirror:shop";
+        run(&it.destination, &format!("topic create {topic} -c ottla.restore.id={id} -X client.id={id}")).success();
+
+        run(&it.destination, command).success();
+        it.destination.await_topic(topic);
+    }
 }
 
 #[test]
@@ -159,7 +197,9 @@ fn commands_that_would_create_a_hidden_topic_say_why_it_exists() {
 #[test]
 fn a_drain_moves_the_hidden_topics() {
     let it = Move::to(Cluster::own(3));
-    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --replication-factor 2").split(' ')));
+    // The registry's topic would need all three brokers.
+    let line = format!("mirror run shop --replication-factor 2 --source {}", it.source.bootstrap());
+    let _process = it.destination.spawn(&Vec::from_iter(line.split(' ')));
     it.await_copy();
 
     // Two of the three brokers have a replica.

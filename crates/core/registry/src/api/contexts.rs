@@ -1,13 +1,14 @@
-//! Lists and deletes contexts.
+//! Lists and deletes contexts, and skips their ids.
 
 use ottla_collections::OrdSet;
 
-use super::require_writable;
+use super::{require_valid_name, require_writable};
 use crate::access::Guard;
 use crate::batch::Batch;
 use crate::decision::Decision;
 use crate::error::{ApiResult, Code};
-use crate::record::Key;
+use crate::issued_ids::IssuedSchemaIds;
+use crate::record::{Key, LogRecord};
 use crate::request::{Parameter, Query};
 use crate::response::Response;
 use crate::state::State;
@@ -34,4 +35,20 @@ pub(super) fn delete(state: &State, name: &str) -> ApiResult<Decision> {
     let mut batch = Batch::new(state);
     batch.remove(&Key::Context(name.to_owned()));
     batch.finish(Response::text("{}".to_owned()), "Use a shorter name.")
+}
+
+/// Continues far above the ids that another registry has issued, as after a restore. Repeating it changes nothing.
+pub(super) fn skip_ids(state: &State, name: &str, max_id: i32) -> ApiResult<Decision> {
+    require_valid_name(state, &SubjectName::of_context(name))?;
+    let mut issued = IssuedSchemaIds::default();
+    issued.add_id(name.to_owned(), max_id);
+
+    let mut batch = Batch::new(state);
+    for (context, last_skipped) in &issued.skipped() {
+        if state.next_id(context).is_some_and(|next| next <= *last_skipped) {
+            batch.push(LogRecord::max_id(context, *last_skipped));
+        }
+    }
+
+    batch.finish(Response::text("{}".to_owned()), "Use a shorter name for the context.")
 }

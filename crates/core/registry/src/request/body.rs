@@ -146,6 +146,17 @@ pub(super) fn mode(body: &[u8]) -> ApiResult<Option<Mode>> {
     decode::<Body>(body)?.mode.as_deref().map(Mode::parse).transpose()
 }
 
+pub(super) fn max_id(body: &[u8]) -> ApiResult<i32> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Body {
+        max_id: i32,
+    }
+
+    check(body, &["maxId"], &[])?;
+    Ok(decode::<Body>(body)?.max_id)
+}
+
 fn version(number: Option<i32>) -> ApiResult<Option<VersionSelector>> {
     match number {
         None | Some(0) => Ok(None),

@@ -32,6 +32,8 @@ pub(crate) enum Operation {
     DeleteMode(SubjectName),
     ListContexts,
     DeleteContext(String),
+    /// Ottla's own. The context of another registry has issued ids up to this one, and may issue more.
+    SkipIds(String, i32),
 }
 
 /// What to return about a schema that is given by id or GUID.

@@ -117,7 +117,8 @@ impl Parameter {
             | Operation::GetClusterId
             | Operation::UpdateConfig(..)
             | Operation::DeleteConfig(_)
-            | Operation::DeleteContext(_) => &[],
+            | Operation::DeleteContext(_)
+            | Operation::SkipIds(..) => &[],
         }
     }
 

@@ -53,6 +53,9 @@ fn route(http: &HttpRequest<'_>, segments: &[&str], context: &str) -> ApiResult<
         ["mode", scope] => route_mode(http, SubjectName::parse(&percent_decode(scope)?, context)),
         ["contexts"] => only("GET", Operation::ListContexts),
         ["contexts", name] => only("DELETE", Operation::DeleteContext(parse_context(name)?)),
+        ["ottla", "issued-ids", name] if http.method == "PUT" => {
+            Ok(Operation::SkipIds(parse_context(name)?, body::max_id(http.body)?))
+        }
         ["associations", "resources", _, _] => only("GET", Operation::ListAssociations),
         ["v1", "metadata", "id"] => only("GET", Operation::GetClusterId),
         ["v1", "metadata", "version"] => only("GET", Operation::Constant(VERSION)),

@@ -1,8 +1,9 @@
-//! The ids that a registry issues after a restore from a backup.
+//! The ids that a registry issues after a restore from a backup, or after a copy of another registry.
 
 use std::collections::BTreeSet;
 
 use ottla_registry::IssuedSchemaIds;
+use serde_json::json;
 
 use crate::harness::{Record, Registry, Tombstones, primitive};
 
@@ -36,4 +37,21 @@ fn no_context_issues_an_id_again_or_runs_out_of_them_after_restores_of_restores(
         registry = restore(&backup);
         assert_eq!(registry.get("/contexts"), contexts);
     }
+}
+
+#[test]
+fn the_ids_of_another_registry_are_skipped_once_and_for_good() {
+    let mut registry = Registry::default();
+    let skip = |registry: &mut Registry, id: i32| registry.put("/ottla/issued-ids/:.high:", &json!({ "maxId": id }));
+    skip(&mut registry, 5_000_000).unwrap();
+
+    let log = registry.log.clone();
+    for id in [5_000_000, 7, -1] {
+        skip(&mut registry, id).unwrap();
+    }
+    assert_eq!(registry.log, log);
+
+    registry.compact(usize::MAX, Tombstones::Expire);
+    assert_eq!(registry.register(":.high:s", &primitive("int")), Ok(5_100_001));
+    assert_eq!(registry.register(":.unknown:s", &primitive("int")), Ok(100_001));
 }
