@@ -5,7 +5,7 @@ import json
 import pytest
 
 from harness.brokers import ottla_binary
-from harness.paths import run, spawn, wait_until
+from harness.paths import HarnessError, run, spawn, wait_until
 from harness.remedies.mirror import TOPIC, Mirror
 from harness.remedies.nodes import DrillCluster
 
@@ -90,6 +90,10 @@ def test_mirror_continues_a_transaction_after_a_restore_of_its_cluster(directory
     mirror.await_copy()
 
     cluster.ottla("backup", "now")
+    for flags in (["--replace"], ["--as", "other"]):
+        with pytest.raises(HarnessError, match="is a hidden copy of the mirror"):
+            cluster.ottla("restore", "--topic", TOPIC, "--dry-run", *flags)
+
     cluster.kill_all()
     producer.commit_transaction(60)
 

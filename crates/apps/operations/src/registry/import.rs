@@ -161,8 +161,13 @@ impl Import {
     pub async fn skip_ids(&self, destination: &mut Registry) -> Result<()> {
         for (context, max_id) in &self.max_ids {
             let path = format!("/ottla/issued-ids/{}", escape(context));
-            let result = destination.put::<IgnoredAny>(&path, &json!({ "maxId": max_id })).await;
-            result.map_err(|error| error.context("cannot reserve the source's schema ids"))?;
+            match destination.put::<IgnoredAny>(&path, &json!({ "maxId": max_id })).await {
+                Ok(_) => {}
+                Err(error) if error.kind == ErrorKind::NotAuthorized => {
+                    return Err(error.context("copying schemas needs ALTER_CONFIGS on the cluster"));
+                }
+                Err(error) => return Err(error.context("cannot reserve the source's schema ids")),
+            }
         }
         Ok(())
     }

@@ -240,6 +240,15 @@ impl Attempt<'_> {
         if from.at != At::Latest {
             return self.plan(args.topic_id, from.at).await;
         }
+
+        // The search would take a hidden topic for one that has just been deleted.
+        if search.is_own_backup
+            && args.topic_id.is_none()
+            && let Some(id) = restore_id(admin, topic).await?
+        {
+            check_is_no_mirror_copy(topic, &id)?;
+        }
+
         let id = search.choose(args.topic_id, name != topic, from.accepts_loss).await?;
         self.plan(Some(id), At::Latest).await
     }
@@ -247,9 +256,7 @@ impl Attempt<'_> {
     /// An unfinished attempt, which has the restore id `id`, continues with its own restore point.
     async fn continue_plan(&self, id: &str) -> anyhow::Result<TopicRestore> {
         let name = self.name;
-        if let Some(MirrorId { name: mirror, .. }) = MirrorId::parse(id) {
-            bail!("the topic {name} is a hidden copy of the mirror {mirror}. Promote or delete that mirror first");
-        }
+        check_is_no_mirror_copy(name, id)?;
 
         let (own_point, own_topic) = TopicRestore::parse_id(id).unzip();
         let at = if self.from.at == At::Latest { own_point.unwrap_or(At::Latest) } else { self.from.at };
@@ -306,4 +313,11 @@ async fn choose_backup(cluster_id: &str, store: &StoreArgs, config: &NodeConfig)
         return Ok(own);
     }
     store.backup(config).await
+}
+
+fn check_is_no_mirror_copy(topic: &str, restore_id: &str) -> anyhow::Result<()> {
+    if let Some(MirrorId { name, .. }) = MirrorId::parse(restore_id) {
+        bail!("the topic {topic} is a hidden copy of the mirror {name}. Promote or delete that mirror first");
+    }
+    Ok(())
 }
