@@ -14,7 +14,9 @@ use crate::state_topic::{Reader, Writer};
 /// The mirror does not exist, or the metadata cannot be read.
 pub async fn hidden_topics(env: &dyn Environment, name: &str) -> Result<Vec<Arc<str>>> {
     let reader = Reader::new(env, name);
-    reader.client.retry(async || reader.generation().await).await?;
+    if reader.state().await?.phase == Phase::Promoted {
+        return Ok(Vec::new());
+    }
 
     let metadata = reader.client.retry(async || reader.own_metadata().await).await?;
     Ok(metadata.topics.into_keys().filter(|topic| *topic != reader.topic()).collect())

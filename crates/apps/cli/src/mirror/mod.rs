@@ -82,7 +82,7 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let driver = Driver::connect(cx, None).await?;
     let topics = ottla_mirror::hidden_topics(&driver, name).await?;
     let copies = if topics.is_empty() {
-        "which has no hidden topics".to_owned()
+        "but no topics".to_owned()
     } else {
         format!("with {}: {}", plural(topics.len(), "hidden topic"), abbreviate(&topics))
     };

@@ -108,7 +108,7 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
     match result {
         Ok(()) => cx.note(format!("The mirror {name} has been promoted.")),
         // After a failure, a supervisor would restart the command, and so create the mirror again.
-        Err(ottla_mirror::Error::NotFound(_)) => cx.note(format!("The mirror {name} has been deleted.")),
+        Err(ottla_mirror::Error::NotFound(_)) => cx.note(format!("The mirror {name} no longer exists.")),
         Err(error) => return Err(error.into()),
     }
     Ok(())

@@ -167,6 +167,9 @@ fn a_copy_that_is_hidden_again_after_the_promotion_can_be_published() {
         let id = "ottla-restore:mirror:shop";
         run(&it.destination, &format!("topic create {topic} -c ottla.restore.id={id} -X client.id={id}")).success();
 
+        let plan = run(&it.destination, "mirror delete shop --dry-run");
+        assert!(plan.stderr.contains("but no topics"), "{}", plan.stderr);
+
         run(&it.destination, command).success();
         it.destination.await_topic(topic);
     }
