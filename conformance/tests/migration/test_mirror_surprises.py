@@ -117,6 +117,20 @@ def test_mirror_commands_see_what_the_selection_and_the_source_have_become(mirro
         mirror.run("verify")
 
 
+def test_mirror_skips_the_schema_ids_that_its_source_has_skipped(mirror):
+    source, destination = mirror.source_registry, mirror.destination.environment["OTTLA_REGISTRY"]
+    for context, max_id in ((":.:", 500_000), (":.team:", 900_000)):
+        call(f"{source}/subjects/{context}old/versions", "POST", {"schema": '"string"'})
+        call(f"{source}/ottla/issued-ids/{context}", "PUT", {"maxId": max_id})
+
+    mirror.start("--source-registry", source)
+    mirror.await_copy()
+
+    for context in (":.:", ":.team:"):
+        path, schema = f"subjects/{context}new/versions", {"schema": '"long"'}
+        assert call(f"{destination}/{path}", "POST", schema)["id"] > call(f"{source}/{path}", "POST", schema)["id"]
+
+
 def test_mirror_follows_the_schemas_until_it_is_told_not_to(mirror):
     source, destination = mirror.source_registry, mirror.destination.environment["OTTLA_REGISTRY"]
     call(f"{source}/config/:.team:", "PUT", {"compatibility": "NONE"})

@@ -175,7 +175,11 @@ impl Import {
     /// The source may have deleted or skipped higher ids than those of its versions.
     async fn read_max_ids(&mut self) -> Result<()> {
         for (context, max_id) in self.max_ids.iter_mut().filter(|(_, id)| **id > 0) {
-            let path = format!("/schemas/ids/{max_id}?subject={}&fetchMaxId=true", escape(context));
+            let mut path = format!("/schemas/ids/{max_id}?fetchMaxId=true");
+            // A registry without contexts may reject even the name of the default one.
+            if *context != context_prefix("") {
+                path = format!("{path}&subject={}", escape(context));
+            }
             let schema = if_found(self.source.get::<Value>(&path).await)?.unwrap_or_default();
 
             // Some registries do not know the parameter.
