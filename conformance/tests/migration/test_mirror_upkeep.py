@@ -90,10 +90,6 @@ def test_mirror_continues_a_transaction_after_a_restore_of_its_cluster(directory
     mirror.await_copy()
 
     cluster.ottla("backup", "now")
-    for flags in (["--replace"], ["--as", "other"]):
-        with pytest.raises(HarnessError, match="is a hidden copy of the mirror"):
-            cluster.ottla("restore", "--topic", TOPIC, "--dry-run", *flags)
-
     cluster.kill_all()
     producer.commit_transaction(60)
 
@@ -108,3 +104,24 @@ def test_mirror_continues_a_transaction_after_a_restore_of_its_cluster(directory
     mirror.run("verify")
     mirror.promote()
     assert "open" in cluster.ottla("consume", TOPIC, "--exit-at-end", "-X", "isolation.level=read_committed").split()
+
+
+def test_mirror_lets_a_deleted_topic_with_the_name_of_a_copy_be_restored(directory, cleanup):
+    (bucket := directory / "bucket").mkdir()
+    settings = {"ottla.remote.storage.url": bucket, "ottla.backup.interval.ms": 1000}
+    cluster = start_destination(directory, cleanup, settings=settings)
+    cluster.ottla("produce", TOPIC, "earlier", "--create")
+    cluster.ottla("backup", "now")
+    cluster.ottla("topic", "delete", TOPIC, "--yes")
+
+    mirror = Mirror(directory, cleanup, cluster)
+    mirror.start()
+    mirror.await_copy()
+    for flags in (["--replace"], ["--as", "other"]):
+        with pytest.raises(HarnessError, match="is a hidden copy of the mirror"):
+            cluster.ottla("restore", "--topic", TOPIC, *flags)
+
+    cluster.ottla("backup", "now")
+    (deleted,) = json.loads(cluster.ottla("backup", "deleted", "--quiet", "--output", "json"))["items"]
+    cluster.ottla("restore", "--topic", TOPIC, "--as", "other", "--topic-id", deleted["id"])
+    assert cluster.ottla("consume", "other", "--exit-at-end", "--quiet").split() == ["earlier"]

@@ -317,7 +317,10 @@ async fn choose_backup(cluster_id: &str, store: &StoreArgs, config: &NodeConfig)
 
 fn check_is_no_mirror_copy(topic: &str, restore_id: &str) -> anyhow::Result<()> {
     if let Some(MirrorId { name, .. }) = MirrorId::parse(restore_id) {
-        bail!("the topic {topic} is a hidden copy of the mirror {name}. Promote or delete that mirror first");
+        bail!(
+            "the topic {topic} is a hidden copy of the mirror {name}. To restore a deleted topic that had this name, \
+             pass --as NEW and the --topic-id that `ottla backup deleted` lists"
+        );
     }
     Ok(())
 }
