@@ -53,11 +53,16 @@ def produce(name):
 
     def report(partition, record):
         sent = int(time.time() * 1000)
-        return (
-            lambda error, message: emit("failed", partition, record, error.name())
-            if error
-            else emit("acked", partition, message.offset(), record, sent)
-        )
+
+        def on_delivery(error, message):
+            if error:
+                emit("failed", partition, record, error.name())
+            else:
+                # The ack for a duplicate may have no offset, which the other clients report as -1.
+                offset = message.offset()
+                emit("acked", partition, -1 if offset is None else offset, record, sent)
+
+        return on_delivery
 
     while not stop_producing.wait(PLAN["pause_ms"] / 1000):
         client.poll(0)
