@@ -16,6 +16,7 @@ from . import machine
 from .machine import WORK_DIR
 from .protocol import Connection
 
+FLUSH_BEFORE_ACK = "ottla.flush.before.ack"
 LONGEST_HOLD = "ottla_core_lock_longest_hold_seconds"
 KAFKA_VERSION = "4.4.0"
 LOG4J = "2.25.4"
@@ -130,13 +131,15 @@ class Ottla(Broker):
     name = "ottla"
     kind = "ottla"
     flags = ()
+    # Off, as in Apache Kafka, so that both brokers do the same work. `--flush-before-ack` sets Ottla's own default.
+    flushes_before_ack = False
 
     @staticmethod
     def binary():
         return os.environ.get("OTTLA_BINARY") or paths.TARGET_DIR / "release" / "ottla"
 
     def command(self):
-        settings = dict(self.settings)
+        settings = {FLUSH_BEFORE_ACK: str(self.flushes_before_ack).lower(), **self.settings}
         if len(self.ports) > 1:
             settings["listeners"] = self.listeners()
         if self.cluster_id:

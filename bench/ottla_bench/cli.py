@@ -10,7 +10,7 @@ import sys
 
 from harness.paths import HarnessError
 
-from . import commands
+from . import brokers, commands
 from .machine import WORK_DIR
 
 
@@ -20,18 +20,25 @@ class HelpFormatter(argparse.RawDescriptionHelpFormatter, argparse.ArgumentDefau
 
 def main():
     parser = argparse.ArgumentParser(prog="bench/run", description=__doc__, formatter_class=HelpFormatter)
+    parser.add_argument(
+        "--flush-before-ack",
+        action="store_true",
+        help=f"give Ottla its default of {brokers.FLUSH_BEFORE_ACK}=true, instead of Apache Kafka's behaviour",
+    )
     subparsers = parser.add_subparsers(metavar="SUBCOMMAND", required=True)
     for module in pkgutil.iter_modules(commands.__path__):
         command = importlib.import_module(f"{commands.__name__}.{module.name}")
         subparser = subparsers.add_parser(
             module.name.replace("_", "-"),
-            help=command.__doc__.splitlines()[0],
+            help=command.__doc__.splitlines()[0].replace("%", "%%"),
             description=command.__doc__,
             formatter_class=HelpFormatter,
         )
         command.add_options(subparser)
         subparser.set_defaults(run=command.run)
     options = parser.parse_args()
+    brokers.Ottla.flushes_before_ack = options.flush_before_ack
+    print(f"Ottla's nodes get {brokers.FLUSH_BEFORE_ACK}={str(options.flush_before_ack).lower()}.", file=sys.stderr)
     WORK_DIR.mkdir(parents=True, exist_ok=True)
     try:
         options.run(options)

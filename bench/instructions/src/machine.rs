@@ -135,6 +135,8 @@ fn properties(index: usize, count: usize, log_dir: &Path, cluster_id: &str) -> P
         ("controller.listener.names", "CONTROLLER".to_owned()),
         ("controller.quorum.voters", voters.join(",")),
         ("offsets.topic.num.partitions", "1".to_owned()),
+        // The workloads count the path of a request, without the flushes that it may wait for.
+        ("ottla.flush.before.ack", "false".to_owned()),
         // Its steps would be counted with the requests.
         ("ottla.log.scrub.bytes.per.second", "0".to_owned()),
     ];

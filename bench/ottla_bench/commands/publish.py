@@ -103,6 +103,7 @@ def measure():
         "kafka": brokers.KAFKA_VERSION,
         "cores": os.cpu_count(),
         "cpu": re.search(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())[1],
+        "flush_before_ack": brokers.Ottla.flushes_before_ack,
         **METHOD,
         "rows": {},
     }
@@ -150,6 +151,7 @@ def render(result):
     lines = [headings, ["---"] * len(headings), *(table_row(result, row) for row in [*ROWS, STARTUP])]
     table = "".join(f"| {' | '.join(line)} |\n" for line in [*lines, memory_row(result)])
     origin = f"Measured on {result['date']}, on {result['cores']} cores ({result['cpu']}) that also ran the clients."
+    origin += f"\nOttla had `{brokers.FLUSH_BEFORE_ACK}={str(result['flush_before_ack']).lower()}`."
     PAGE.write_text(GENERATED.sub(f"\n{table}\n{origin}\n\n", PAGE.read_text()))
 
     bars = {
