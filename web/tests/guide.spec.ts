@@ -31,7 +31,7 @@ type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string,
 
 /** For each multi-figure chapter, the expected caption patterns for each value of a figure's setting. */
 const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "what-is-kafka" | "glossary">, FigureClaims[]> = {
-  fsync: [["A power loss", /on no disk.*Nothing is lost.*lost: 4/, { 1: /all three disks.*lost: 0/ }]],
+  fsync: [["A power loss", /on no disk.*Nothing is lost.*lost: 4/, { true: /all three disks.*lost: 0/ }]],
   reassignment: [
     ["A replica moves", /stays empty.*keeps Broker 2.*replica is removed/],
     ["Leadership returns", /leads nothing.*returns P0/],

@@ -224,8 +224,8 @@ const TERMS = {
   Flush: {
     meaning: "Forcing written records from the page cache to the disk.",
     chapter: "fsync",
-    also: ["fsync", "flush.messages"],
-    note: "By default, an ack does not wait for a flush.",
+    also: ["fsync", "flush.messages", "ottla.flush.before.ack"],
+    note: "By default, an ack waits for a flush in Ottla, but not in Apache Kafka.",
   },
   "Bootstrap servers": {
     meaning: "The addresses that a client first asks for the cluster’s metadata.",

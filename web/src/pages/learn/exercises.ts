@@ -134,15 +134,16 @@ export const EXERCISES: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "gloss
   fsync: {
     tasks: [
       {
-        text: "After how many records does a topic call fsync? The default is the largest 64-bit integer.",
-        run: lines("ottla topic create deposits", "ottla config explain --topic deposits flush.messages"),
-        output: /Value +9223372036854775807/,
+        text: "Does an ack wait for fsync? Unlike in Kafka, it does by default, unless the node is a temporary one.",
+        run: lines("ottla topic create deposits", "ottla config explain --topic deposits ottla.flush.before.ack"),
+        output: /Value +true/,
       },
       {
         text: "Measure the time to an ack without fsync and with it. The difference depends on your disk.",
         run: lines(
+          "ottla config set --topic deposits ottla.flush.before.ack=false --yes",
           "ottla bench produce deposits --records 50 --rate 100",
-          "ottla config set --topic deposits flush.messages=1",
+          "ottla config set --topic deposits ottla.flush.before.ack=true",
           "ottla bench produce deposits --records 50 --rate 100",
         ),
         output: /produce +50 .*produce +50 /s,

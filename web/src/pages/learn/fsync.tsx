@@ -6,15 +6,17 @@ import { allAcked, fault, heal, type Moment, ordersSpec, type Script, send } fro
 import { REPOSITORY } from "../../shell/site";
 import { SECOND } from "../../text/format";
 
+const SETTING = "ottla.flush.before.ack";
+
 const blackout = [1, 2, 3].map((id) => fault("power_loss", `broker:${id}`));
 
 const isBackInSync = ({ partition }: Moment) =>
   partition(0).isr.length === 3 && partition(0).replicas.every(({ leo }) => leo === partition(0).leo);
 
-function script(flushes: string): Script {
-  const isFlushed = flushes !== "not set";
+function script(flushesBeforeAck: string): Script {
+  const isFlushed = flushesBeforeAck === "true";
   return {
-    spec: ordersSpec({ topic: { "min.insync.replicas": "2", ...(isFlushed && { "flush.messages": flushes }) } }),
+    spec: ordersSpec({ topic: { "min.insync.replicas": "2", [SETTING]: flushesBeforeAck } }),
     narrationSteps: [
       {
         do: [send(4)],
@@ -67,17 +69,18 @@ export function Fsync() {
             <CommandButton label="Cut all power" commands={blackout} />
           </>
         }
-        setting="flush.messages"
-        values={["not set", "1"]}
-        rule={(choice) => <>flush.messages is {choice}.</>}
+        setting={SETTING}
+        values={["false", "true"]}
+        rule={(choice) => <>Flush before the ack: {choice}. Kafka’s default is false, and Ottla’s is true.</>}
       />
       <CommonBelief>
         that killing a broker loses what it has not flushed. The page cache belongs to the operating system, and
         outlives the broker’s process.
       </CommonBelief>
       <p>
-        An ack therefore means that the record is in the memory of several machines. Kafka relies on these machines not
-        failing together. With three replicas, <code>acks=all</code> and <code>min.insync.replicas=2</code>:
+        In Kafka, an ack therefore means that the record is in the memory of several machines. Kafka relies on these
+        machines not failing together. With three replicas, <code>acks=all</code> and <code>min.insync.replicas=2</code>
+        :
       </p>
       <Definitions>
         <Definition term="A process crashes">Nothing that it wrote is lost.</Definition>
@@ -99,9 +102,11 @@ export function Fsync() {
         requires it.
       </p>
       <InOttla>
-        The default is the same, and two things differ. With <code>flush.messages=1</code>, one fsync covers all the
-        partitions on a disk, where Apache Kafka needs one per partition. After all replicas have crashed, Ottla’s
-        controller compares their logs and elects the most complete one, where Kafka’s elects the last leader. See{" "}
+        The default is the opposite: an ack with <code>acks=all</code> means that every in-sync replica has flushed the
+        record, and no consumer sees it earlier. One fsync covers all the partitions on a disk, where Apache Kafka needs
+        one per partition. <code>{SETTING}=false</code> gives Kafka’s behaviour, which temporary nodes and this guide’s
+        other figures have. After all replicas have crashed, Ottla’s controller compares their logs and elects the most
+        complete one, where Kafka’s elects the last leader. See{" "}
         <Link to={`${REPOSITORY}/blob/main/docs/concepts/durability.md`}>Durability</Link>.
       </InOttla>
     </>

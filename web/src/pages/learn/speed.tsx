@@ -106,7 +106,8 @@ export function Speed() {
         The bytes never enter the broker’s own memory. This is called <i>zero copy</i>.
       </p>
       <InOttla>
-        The design is the same, but zero copy is used only on Linux, and not for small reads, which are cheaper to copy.{" "}
+        By default, an ack does wait for a flush, which all the partitions on a disk share. The rest of the design is
+        the same, but zero copy is used only on Linux, and not for small reads, which are cheaper to copy.{" "}
         <Link to={`${REPOSITORY}/blob/main/docs/reference/performance.md`}>Performance</Link> compares the two systems.
         The figure’s requests and sizes are real, but its network and disks are simulated, so it is not a benchmark.
       </InOttla>
