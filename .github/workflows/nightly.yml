@@ -27,6 +27,9 @@ jobs:
             prefix: .ci/as-root
           - xtask: kafka-tests
           - xtask: damage
+          - xtask: power-cuts
+            prefix: .ci/as-root
+            apt: xfsprogs
           - xtask: upgrade
           - xtask: migration
           - xtask: tiering

@@ -1,14 +1,5 @@
-"""Looks for leaks during a long run of mixed load with faults.
+"""Looks for leaks during a long run of mixed load with faults."""
 
-The franz-go load client prints these events in addition to those in harness/cluster/load.py:
-
-    transaction NUMBER OUTCOME    A transaction that wrote its number to every partition has ended. OUTCOME is
-                                  `committed`, `aborted`, or `unknown` if the commit failed.
-    visible NUMBER PARTITION      A read_committed consumer has read that number.
-    temporary                     A topic was created, written, consumed by a new group, and deleted.
-"""
-
-import collections
 import random
 import socket
 import struct
@@ -21,7 +12,7 @@ import pytest
 
 from harness import install, topics
 from harness.cluster import faults, usage
-from harness.cluster.history import History
+from harness.cluster.history import ChurnHistory
 from harness.cluster.load import COMPACTED_TOPICS, TOPICS, Load
 from harness.cluster.network import Network
 from harness.cluster.nodes import Cluster
@@ -30,7 +21,7 @@ from harness.paths import free_port
 
 pytestmark = [pytest.mark.endurance, pytest.mark.soak, pytest.mark.needs("linux", "go", "java", "mvn")]
 
-TRANSACTIONS = {"topic": "transactions", "partitions": 3}
+TRANSACTIONS = {"topic": "transactions", "partitions": 3, "replicas": 3}
 TRANSACTION_TOPIC_CONFIGS = [f"segment.bytes={usage.MIB}", f"retention.bytes={2 * usage.MIB}"]
 PLAN = {"pause_ms": 200, "burst": 1, "churn": TRANSACTIONS}
 # These settings make temporary state expire within the warm-up, so any later growth is a leak.
@@ -86,44 +77,6 @@ def test_endurance(directory, options):
     assert not growing, "see usage.csv"
 
 
-class ChurnHistory(History):
-    """Also checks that transactions are atomic, and that the committed ones are read exactly once."""
-
-    def __init__(self):
-        super().__init__(COMPACTED_TOPICS)
-        self.outcomes = {}  # transaction -> outcome
-        self.visible = collections.defaultdict(list)  # transaction -> the partitions in which it was read
-        self.last_committed = None
-
-    def on_transaction(self, number, outcome):
-        self.outcomes[number] = outcome
-        self.counts[f"{outcome} transactions"] += 1
-        if outcome == "committed":
-            self.last_committed = number
-
-    def on_visible(self, number, partition):
-        self.visible[number].append(int(partition))
-
-    def on_temporary(self):
-        """Only the count of these events is used."""
-
-    def lagging_groups(self, groups):
-        is_behind = len(self.visible.get(self.last_committed, [])) < TRANSACTIONS["partitions"]
-        return super().lagging_groups(groups) + ["the transactions' reader"] * is_behind
-
-    def check(self):
-        super().check()
-        everywhere = list(range(TRANSACTIONS["partitions"]))
-        allowed = {"committed": [everywhere], "aborted": [[]], "unknown": [everywhere, []]}
-        for number, outcome in self.outcomes.items():
-            # The reader stops after the last transaction that is known to have committed, so it may have read only part
-            # of a later transaction whose outcome is unknown.
-            is_cut_off = outcome == "unknown" and int(number) > int(self.last_committed)
-            if (partitions := sorted(self.visible[number])) not in allowed[outcome] and not is_cut_off:
-                text = f"transaction {number} ({outcome}) was read in partitions {partitions}"
-                self.add_violation(outcome, TRANSACTIONS["topic"], text)
-
-
 class Endurance(Runner):
     def __init__(self, directory):
         super().__init__(directory, Cluster(directory, [], ["ottla"] * 3, Network(), SETTINGS), ["franz-go"])
@@ -133,10 +86,10 @@ class Endurance(Runner):
         self.visits, self.is_over = 0, threading.Event()
 
     def create_load(self):
-        layout = ["--partitions", TRANSACTIONS["partitions"], "--replication-factor", 3]
+        layout = ["--partitions", TRANSACTIONS["partitions"], "--replication-factor", TRANSACTIONS["replicas"]]
         configs = [part for config in TRANSACTION_TOPIC_CONFIGS for part in ("--config", config)]
         self.tool("kafka-topics", "--create", "--topic", TRANSACTIONS["topic"], *layout, *configs)
-        return Load(self.clients, self.cluster, "all", self.dir, ChurnHistory(), PLAN)
+        return Load(self.clients, self.cluster, "all", self.dir, ChurnHistory(COMPACTED_TOPICS, TRANSACTIONS), PLAN)
 
     def compared_partitions(self):
         """Skips topics outside `TOPICS`, because each replica applies retention and compaction at its own pace."""

@@ -6,19 +6,19 @@ import time
 
 import pytest
 
+from harness import disks
 from harness.cluster import network
 from harness.incidents import incident
 from harness.incidents.ledger import REPLICATION_FACTORS, Ledger
 from harness.incidents.nodes import JoinedCluster
 from harness.incidents.site import Site
 from harness.paths import wait_until
-from harness.remedies import freezing
 from harness.remedies.drill import Drill
 
 pytestmark = [
     pytest.mark.incidents,
     pytest.mark.soak,
-    pytest.mark.needs("linux", "root", *freezing.TOOLS, *network.TOOLS),
+    pytest.mark.needs("linux", "root", *disks.TOOLS, *network.TOOLS),
 ]
 
 MINUTES = 30

@@ -75,6 +75,7 @@ pub(crate) const SOAK: Suite = Suite {
         Step::pytest("conformance", "all cases on three nodes, then 1,000 faults").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "all of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("damage", "each kind of file of three nodes, damaged in each way").needs(&[CC, PYTHON]),
+        Step::pytest("power-cuts", "power cuts of ext4 and XFS images under load, and slow flushes").needs(LOAD_TOOLS),
         Step::pytest("upgrade", "a rolling upgrade and rollback under load").needs(LOAD_TOOLS),
         Step::pytest("migration", "the guides to the takeover and the mirror, under load from Apache Kafka")
             .needs(&[CC, JAVA, MAVEN, OPENSSL, PYTHON]),

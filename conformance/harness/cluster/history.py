@@ -193,3 +193,42 @@ class History:
             if offset != before + 1 and not self.has_gaps(partition):
                 self.add_violation("gap", partition, f"offset {offset} follows {before}")
             last[producer], before = int(number), offset
+
+
+class ChurnHistory(History):
+    """Also checks that transactions are atomic, and that the committed ones are read exactly once."""
+
+    def __init__(self, compacted, churn):
+        super().__init__(compacted)
+        self.churn = churn
+        self.outcomes = {}  # transaction -> outcome
+        self.visible = defaultdict(list)  # transaction -> the partitions in which it was read
+        self.last_committed = None
+
+    def on_transaction(self, number, outcome):
+        self.outcomes[number] = outcome
+        self.counts[f"{outcome} transactions"] += 1
+        if outcome == "committed":
+            self.last_committed = number
+
+    def on_visible(self, number, partition):
+        self.visible[number].append(int(partition))
+
+    def on_temporary(self):
+        """Only the count of these events is used."""
+
+    def lagging_groups(self, groups):
+        is_behind = len(self.visible.get(self.last_committed, [])) < self.churn["partitions"]
+        return super().lagging_groups(groups) + ["the transactions' reader"] * is_behind
+
+    def check(self):
+        super().check()
+        everywhere = list(range(self.churn["partitions"]))
+        allowed = {"committed": [everywhere], "aborted": [[]], "unknown": [everywhere, []]}
+        for number, outcome in self.outcomes.items():
+            # The reader stops after the last transaction that is known to have committed, so it may have read only part
+            # of a later transaction whose outcome is unknown.
+            is_cut_off = outcome == "unknown" and int(number) > int(self.last_committed)
+            if (partitions := sorted(self.visible[number])) not in allowed[outcome] and not is_cut_off:
+                text = f"transaction {number} ({outcome}) was read in partitions {partitions}"
+                self.add_violation(outcome, self.churn["topic"], text)

@@ -18,6 +18,13 @@ after the event that it reports, except for `fetching`.
     stored PARTITION OFFSET RECORD        A record from the final read of the whole log, in offset order.
     note TEXT                             Free text for debugging.
 
+If its JSON argument sets `churn`, the franz-go client also prints these events:
+
+    transaction NUMBER OUTCOME    A transaction that wrote its number to every partition has ended. OUTCOME is
+                                  `committed`, `aborted`, or `unknown` if the commit failed.
+    visible NUMBER PARTITION      A read_committed consumer has read that number.
+    temporary                     A topic was created, written, consumed by a new group, and deleted.
+
 The first line on a client's stdin stops its producers, and the second line stops its consumers. The client whose JSON
 argument sets `watches` then does the final read.
 """
@@ -122,10 +129,9 @@ class Load:
 
     def progress_check(self):
         """Returns a check for `Driver.wait`. It passes once each partition has acked a record sent after this call."""
-        start_time, partitions = (
-            time.time() * 1000,
-            [f"{topic}-{i}" for topic, count in TOPICS.items() for i in range(count)],
-        )
+        start_time = time.time() * 1000
+        topics = self.overrides.get("topics", TOPICS)
+        partitions = [f"{topic}-{i}" for topic, count in topics.items() for i in range(count)]
 
         def check():
             stalled = [partition for partition in partitions if self.history.last_acked_send_ms[partition] < start_time]

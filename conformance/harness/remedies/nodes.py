@@ -1,11 +1,13 @@
 """The cluster of a drill."""
 
 import base64
+import json
 import subprocess
 
 from .. import brokers
 from ..cluster import nodes
 from ..cluster.network import Network
+from ..monitoring.prometheus import HTTP
 from ..paths import free_port, run, wait_until
 
 SETTINGS = {
@@ -108,3 +110,19 @@ class DrillCluster(nodes.Cluster):
     def ottla(self, *args):
         """Runs a command that must succeed, and returns its output."""
         return run(*self.command(*args), env=self.environment, stdin=subprocess.DEVNULL, timeout=120)
+
+    def describe(self, noun, name):
+        """Returns the description of a topic or a group."""
+        return json.loads(self.ottla(noun, "describe", name, "--output", "json", "--quiet"))["items"][0]
+
+    def committed_offsets(self, group):
+        """Returns {TOPIC-PARTITION: offset}."""
+        partitions = self.describe("group", group)["partitions"]
+        return {f"{row['topic']}-{row['partition']}": row["committed_offset"] or 0 for row in partitions}
+
+    def metrics(self, node):
+        """Returns the value of each series, by its name and labels."""
+        with HTTP.open(f"http://{node.host}:{node.http_port}/metrics", timeout=30) as page:
+            lines = page.read().decode().splitlines()
+        series = (line.rsplit(" ", 1) for line in lines if line and not line.startswith("#"))
+        return {name: float(value) for name, value in series}

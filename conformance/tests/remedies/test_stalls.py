@@ -2,6 +2,7 @@
 
 import pytest
 
+from harness import disks
 from harness.cluster import network
 from harness.remedies import freezing
 from harness.remedies.drill import Diagnose
@@ -40,7 +41,7 @@ def cut(drill, *pairs):
     return drill.inject(drill.cluster.network.block([*pairs, *(pair[::-1] for pair in pairs)]))
 
 
-@pytest.mark.needs(*freezing.TOOLS)
+@pytest.mark.needs(*disks.TOOLS)
 @pytest.mark.provokes("hung_disks")
 def test_hung_disk_of_a_broker(drill):
     cluster = DrillCluster(drill.dir, 3, SETTINGS)
@@ -56,7 +57,7 @@ def test_hung_disk_of_a_broker(drill):
     drill.expect_cleared()
 
 
-@pytest.mark.needs(*freezing.TOOLS)
+@pytest.mark.needs(*disks.TOOLS)
 @pytest.mark.provokes("hung_disks")
 def test_hung_disk_of_a_dedicated_controller(drill):
     cluster = DrillCluster(drill.dir, 1, controllers=3)
@@ -72,7 +73,7 @@ def test_hung_disk_of_a_dedicated_controller(drill):
     drill.expect_cleared()
 
 
-@pytest.mark.needs(*freezing.TOOLS)
+@pytest.mark.needs(*disks.TOOLS)
 @pytest.mark.provokes("slow_brokers")
 def test_slow_disk(drill):
     cluster = DrillCluster(drill.dir, 3, SETTINGS, controllers=1)

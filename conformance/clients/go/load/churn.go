@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// churn is the additional load of the endurance test. See harness/cluster/endurance.py for its events.
+// churn is the additional load of the endurance and power cut tests. See harness/cluster/load.py for its events.
 type churn struct {
 	Topic      string // for the transactions
 	Partitions int32
+	Replicas   int16
 }
 
 const (
@@ -105,7 +106,7 @@ func useTemporaryTopics(p *plan) {
 func useTopic(p *plan, admin *kadm.Client, name string, isClassic bool) error {
 	ctx, stop := context.WithTimeout(context.Background(), churnTimeout)
 	defer stop()
-	if _, err := admin.CreateTopic(ctx, 3, 3, nil, name); err != nil {
+	if _, err := admin.CreateTopic(ctx, 3, p.Churn.Replicas, nil, name); err != nil {
 		return err
 	}
 	options := []kgo.Opt{kgo.ConsumerGroup(name), kgo.ConsumeTopics(name), kgo.FetchMaxWait(200 * time.Millisecond)}
