@@ -17,6 +17,8 @@ pytestmark = [pytest.mark.upgrade, pytest.mark.soak, pytest.mark.needs("go", "ja
 
 # The oldest version that docs/reference/versions.md promises an upgrade from.
 OLDEST_COMMIT = "5f4fbace0321cf2fa906efe3f53cf46d1fc7dcf5"
+# The last version that did not flush before it acknowledged a record.
+LAST_COMMIT_WITHOUT_FLUSHES = "53aa28131613b4e6f9f9b0b91efe5c939ad2dd88"
 IDLE_GROUP = "idle-group"
 # kafka-configs arguments -> a dynamic config
 CONFIGS = {
@@ -26,6 +28,14 @@ CONFIGS = {
 }
 # Roll segments often, so that each version compacts what the other one wrote.
 COMPACTION_CONFIG = "segment.ms=2000"
+
+
+def pytest_generate_tests(metafunc):
+    chosen = metafunc.config.option.upgrade_from
+    sources = {"oldest": OLDEST_COMMIT, "without_flushes": LAST_COMMIT_WITHOUT_FLUSHES}
+    if chosen:
+        sources = {"chosen": chosen}
+    metafunc.parametrize("source", sources.values(), ids=sources)
 
 
 def test_upgrade_and_rollback(old_binary, binary, load_clients, directory):
@@ -52,8 +62,7 @@ def test_upgrade_and_rollback(old_binary, binary, load_clients, directory):
 
 
 @pytest.fixture
-def old_binary(options):
-    source = options.upgrade_from or OLDEST_COMMIT
+def old_binary(source):
     return pathlib.Path(source).resolve() if os.path.isfile(source) else build(source)
 
 
