@@ -45,6 +45,8 @@ def test_swap_log_directories(kafka, directory):
 
 
 def swap(runner):
+    # Kafka does not start on a directory with a journal, which only a clean shutdown removes.
+    next(node for node in runner.cluster.nodes if node.kind == "ottla").stop()
     runner.cluster.kill_all()
     for node in runner.cluster.nodes:
         node.kind = "ottla" if node.kind == "kafka" else "kafka"
