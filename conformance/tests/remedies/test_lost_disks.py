@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from harness import brokers
-from harness.remedies.drill import ALTERNATIVE
+from harness.remedies.drill import ALTERNATIVE, RUN
 from harness.remedies.nodes import DrillCluster
 
 pytestmark = [pytest.mark.remedies, pytest.mark.soak]
@@ -96,6 +96,7 @@ def test_two_of_three_disks_are_lost(drill):
     drill.expect_cleared()
 
 
+@pytest.mark.provokes("lost_records")
 def test_all_replicas_of_a_partition_are_lost(drill):
     cluster = start_dynamic(drill, 3)
     survivor, *lost = cluster.nodes
@@ -112,6 +113,9 @@ def test_all_replicas_of_a_partition_are_lost(drill):
     cluster.await_state(lambda: None if voters(cluster) == [1, 2, 3] else "a voter is missing")
     cluster.ottla("partition", "elect", "pair", "--partition", 0, "--unclean", "--yes")
     await_voters(cluster, cluster.nodes)
+
+    problem = drill.expect("lost_records", saying="not in sync was elected: pair-0 from offset 0")
+    drill.follow(problem, ("send the records again", lambda: cluster.ottla("produce", "pair", "again")), RUN)
     drill.expect_cleared()
 
 

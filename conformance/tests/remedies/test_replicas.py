@@ -179,17 +179,38 @@ def test_end_of_the_only_log_is_lost(drill):
     node.start()
     problem = drill.expect("lost_records", saying="Offsets 7 to 9 of orders-0")
 
-    def rewind_and_resend(offset):
-        commit(cluster, "billing", offset)
-        orders.send(lost)
-        cluster.restart(node)
-
-    advice = r"back to offset (\d+), and have the producers send them again. Then restart broker 1"
-    drill.follow(problem, (advice, rewind_and_resend))
+    drill.follow(problem, ("send these records again", lambda: orders.send(lost)), RUN)
     drill.expect_cleared()
 
     assert resume(cluster, "billing") == [7, 8, 9]
     orders.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("lost_records")
+def test_only_replica_crashes_without_flushes(drill):
+    cluster = drill.start()
+    node = cluster.nodes[0]
+    orders = Sample(drill, "orders", configs={"ottla.flush.before.ack": "false"})
+
+    def crash():
+        node.kill()
+        node.start()
+        cluster.await_state(cluster.check_in_sync)
+
+    crash()
+    drill.expect("lost_records", saying="may have been lost.*orders-0 from offset 10")
+    cluster.restart(node)
+    problem = drill.expect("lost_records", saying="orders-0 from offset 10")
+
+    nothing_lost = ("If only the processes ended, nothing was lost", orders.verify)
+    drill.follow(problem, nothing_lost, RUN)
+    drill.expect_cleared()
+
+    # The acknowledgement does not cover a later loss.
+    crash()
+    drill.follow(drill.expect("lost_records", saying="orders-0"), nothing_lost, RUN)
+    drill.expect_cleared()
 
 
 @pytest.mark.soak
