@@ -20,7 +20,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - xtask: format imports ruff idioms docs workflows
+          - xtask: format imports ruff mypy shellcheck go-vet idioms docs workflows
           - xtask: codegen web
     runs-on: ubuntu-24.04
     timeout-minutes: 15

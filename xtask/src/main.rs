@@ -2,6 +2,7 @@
 #![allow(clippy::print_stdout, reason = "this is a command line tool")]
 #![allow(clippy::wildcard_enum_match_arm, reason = "the code generator treats all primitive field types alike")]
 
+mod added_files;
 mod codegen;
 mod dist;
 mod imports;

@@ -10,10 +10,11 @@ use anyhow::Result;
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
 use crate::tools::{
-    CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, VALGRIND, XZ,
+    CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, SHELLCHECK, Tool, VALGRIND,
+    XZ,
 };
 use crate::workspace::Workspace;
-use crate::{imports, lints, web};
+use crate::{added_files, imports, lints, web};
 
 const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
 const JAVA_TOOLS: &[Tool] = &[CC, JAVA, MAVEN, PYTHON];
@@ -42,6 +43,9 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("format", "rustfmt", lints::format),
         Step::new("imports", "no import cycles in Rust or TypeScript, and the order of the layers", imports::check),
         Step::new("ruff", "Python lints and formatting", lints::ruff).needs(&[PYTHON]),
+        Step::new("mypy", "types in Python source that is not exempt", added_files::mypy).needs(&[PYTHON]),
+        Step::new("shellcheck", "shell scripts that are not exempt", added_files::shellcheck).needs(&[SHELLCHECK]),
+        Step::new("go-vet", "Go files that are not exempt", added_files::go_vet).needs(&[GO]),
         Step::new("idioms", "no Rust idioms that save a line at the reader's expense", lints::idioms).needs(&[PYTHON]),
         Step::new("docs", "the documentation's links, contents and length", lints::docs).needs(&[PYTHON]),
         Step::new("workflows", "actionlint", lints::workflows).needs(&[GO]),

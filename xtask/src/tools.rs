@@ -11,6 +11,7 @@ use crate::workspace::Workspace;
 
 const AST_GREP: &str = "ast-grep-cli==0.51.3";
 const MDBOOK_VERSION: &str = "0.5.2";
+const MYPY: &str = "mypy==2.5.0";
 const CARGO_DENY_VERSION: &str = "0.19.0";
 const RUFF: &str = "ruff==0.14.10";
 const ZIGBUILD: [&str; 2] = ["cargo-zigbuild==0.24.1", "ziglang==0.17.1"];
@@ -41,6 +42,7 @@ pub(crate) const PYTHON: Tool =
 pub(crate) const JAVA: Tool = Tool::new("a JDK, 17 or later", ("javac", &["-version"]), "default-jdk-headless");
 pub(crate) const MAVEN: Tool = Tool::new("Maven", ("mvn", &["--version"]), "maven");
 pub(crate) const GO: Tool = Tool::new("Go", ("go", &["version"]), "golang-go");
+pub(crate) const SHELLCHECK: Tool = Tool::new("ShellCheck", ("shellcheck", &["--version"]), "shellcheck");
 pub(crate) const VALGRIND: Tool = Tool::new("Valgrind", ("valgrind", &["--version"]), "valgrind");
 pub(crate) const KCAT: Tool = Tool::new("kcat", ("kcat", &["-V"]), "kcat");
 pub(crate) const OPENSSL: Tool =
@@ -165,6 +167,11 @@ fn rust_program(workspace: &Workspace, name: &str, version: &str) -> Result<Path
 /// Returns the path of ruff, installing the pinned version into the target directory on first use.
 pub(crate) fn ruff(workspace: &Workspace) -> Result<PathBuf> {
     Ok(python_environment(workspace, &[RUFF])?.join("bin/ruff"))
+}
+
+/// Returns the path of mypy, installing the pinned version into the target directory on first use.
+pub(crate) fn mypy(workspace: &Workspace) -> Result<PathBuf> {
+    Ok(python_environment(workspace, &[MYPY])?.join("bin/mypy"))
 }
 
 /// Returns the path of ast-grep, installing the pinned version into the target directory on first use.

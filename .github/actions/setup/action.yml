@@ -26,10 +26,10 @@ runs:
         node-version: 22
         cache: npm
         cache-dependency-path: web/package-lock.json
-    - name: Install kcat, and the toolchain in rust-toolchain.toml
+    - name: Install kcat, ShellCheck, and the toolchain in rust-toolchain.toml
       shell: bash
       run: |
-        sudo apt-get update -qq && sudo apt-get install -qq kcat
+        sudo apt-get update -qq && sudo apt-get install -qq kcat shellcheck
         rustup toolchain install
         # Ubuntu packages Chromium only as a snap.
         echo CHROMIUM=/usr/bin/google-chrome >>"$GITHUB_ENV"
