@@ -44,6 +44,7 @@ mod security;
 mod signals;
 mod sim;
 mod startup;
+mod stored;
 mod test_cluster;
 mod test_mode;
 mod topic_restore;
