@@ -15,9 +15,25 @@ use crate::disk::{read_file, replace_file};
 
 pub(crate) const NAME: &str = "ottla.kept";
 const MAX_BYTES: u64 = 16 << 20;
+/// Raise it with any change that an earlier release must not ignore.
+const VERSION: u32 = 1;
+
+/// The field that every version of the file has.
+#[derive(Deserialize)]
+struct Header {
+    /// A file without this field has version 1.
+    version: Option<u32>,
+}
+
+#[derive(Serialize)]
+struct Versioned<'a> {
+    version: u32,
+    #[serde(flatten)]
+    file: &'a KeptFile,
+}
 
 /// The content of the file.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct KeptFile {
     /// The log's entries in the checkpoint files, which pass to the next topic with its name.
     pub(crate) start: Option<i64>,
@@ -77,15 +93,39 @@ impl From<StoredPartition> for DeletedPartition {
 }
 
 impl KeptFile {
-    /// Returns `None` if `dir` has no such file. A damaged file still keeps the log, and counts as empty.
+    /// Returns `None` if `dir` has no such file.
+    ///
+    /// # Errors
+    /// [`io::ErrorKind::InvalidData`] if the file is damaged, or has an unknown version.
     pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<Self>> {
         let Some(bytes) = read_file(disk, &dir.join(NAME), MAX_BYTES)? else { return Ok(None) };
-        let content = checksummed::verify(&bytes).and_then(|json| serde_json::from_slice(json).ok());
-        Ok(Some(content.unwrap_or_default()))
+        let json = checksummed::verify(&bytes).ok_or_else(damaged)?;
+
+        let header: Header = serde_json::from_slice(json).map_err(|_| damaged())?;
+        if let Some(version) = header.version
+            && version != VERSION
+        {
+            return Err(unknown_version(version));
+        }
+
+        serde_json::from_slice(json).map(Some).map_err(|_| damaged())
     }
 
     /// Writes the file durably.
     pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> io::Result<()> {
-        replace_file(disk, &dir.join(NAME), checksummed::encode(self).as_bytes())
+        let content = checksummed::encode(&Versioned { version: VERSION, file: self });
+        replace_file(disk, &dir.join(NAME), content.as_bytes())
     }
+}
+
+fn damaged() -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, "the file is damaged")
+}
+
+fn unknown_version(version: u32) -> io::Error {
+    let reason = format!(
+        "the file has version {version}, which this release cannot read. Start the release that wrote it, and run \
+         `ottla backup now` before you roll back"
+    );
+    io::Error::new(io::ErrorKind::InvalidData, reason)
 }

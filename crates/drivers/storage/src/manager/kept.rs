@@ -3,15 +3,17 @@
 //! A kept directory is renamed like any other deleted one, so its name is free and Apache Kafka would remove it. Only
 //! the file `ottla.kept` stops its removal here. The log is opened again if this broker has to upload from it.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DeletedLog, LogConfig, LogId, StorageError, Tiering};
 
-use super::LogManager;
 use super::log_dir::LogDir;
 use super::reserve::Share;
+use super::{LogManager, StartError};
+use crate::Disk;
 use crate::error::{IoResultExt as _, ignore_full_disk, missing};
 use crate::files::kept::{self, KeptFile};
 use crate::files::names::{self, DirName};
@@ -183,6 +185,32 @@ impl LogManager {
         }
         true
     }
+}
+
+/// Fails if a log directory has an `ottla.kept` that is damaged or has an unknown version. A node that ran without that
+/// log would report it as lost, and the backup would stop waiting for its records.
+///
+/// This precedes every change to the directory, so a rejected start keeps the marker of a clean shutdown. I/O errors
+/// are left to the scan, which takes only their log directory offline.
+pub(super) fn check_kept_files(disk: &dyn Disk, log_dir: &Path) -> Result<(), StartError> {
+    for entry in disk.list(log_dir).unwrap_or_default() {
+        if !entry.is_dir || !matches!(names::parse_dir(&entry.name), DirName::Deleted | DirName::Stray) {
+            continue;
+        }
+
+        let dir = log_dir.join(&entry.name);
+        if let Err(error) = KeptFile::read(disk, &dir)
+            && error.kind() == io::ErrorKind::InvalidData
+        {
+            return Err(StartError(format!(
+                "cannot read {}: {error}. Its directory has records of a deleted topic that the backup may lack. To \
+                 give them up and start, remove the file",
+                dir.join(kept::NAME).display()
+            )));
+        }
+    }
+
+    Ok(())
 }
 
 fn was_in_sync(deleted: &DeletedLog) -> bool {

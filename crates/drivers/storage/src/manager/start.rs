@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{NodeId, Uuid};
 
+use super::kept::check_kept_files;
 use super::log_dir::{LockedDir, LogDir, LogDirError};
 use super::{LogManager, LogManagerConfig, StartError, moved};
 use crate::files::properties::{self, MetaProperties};
@@ -52,7 +53,10 @@ pub(super) fn start(
     let mut locked = Vec::new();
     for path in config.all_dirs() {
         match LogDir::lock(disk.as_ref(), path, config.node_id) {
-            Ok((lock, found)) => locked.push((path, Ok((lock, found)))),
+            Ok((lock, found)) => {
+                check_kept_files(disk.as_ref(), path)?;
+                locked.push((path, Ok((lock, found))));
+            }
             Err(LogDirError::Fatal(reason)) => return Err(StartError(reason)),
             Err(LogDirError::Offline(reason)) => locked.push((path, Err(reason))),
         }

@@ -20,6 +20,7 @@ mod hints;
 mod idle_logs;
 mod journal;
 mod kafka_log_dir;
+mod kept;
 mod log_dirs;
 mod logs;
 mod lookup_cost;
