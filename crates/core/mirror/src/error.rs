@@ -3,6 +3,7 @@
 use std::fmt;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::mirror::MirrorId;
 
 /// The result of a command or a request.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -35,6 +36,25 @@ pub enum Error {
     /// Another process writes to the mirror now.
     #[error("another process has taken over the mirror")]
     Fenced,
+    /// A newer release has saved the mirror's state.
+    #[error(
+        "the state of the mirror {name} has version {version}, which this release cannot read; use the release that \
+         has written it"
+    )]
+    UnknownStateVersion {
+        /// The name of the mirror.
+        name: String,
+        /// The version of the state's format.
+        version: u32,
+    },
+    /// The state of the mirror with this name cannot be decoded.
+    #[error(
+        "the state of the mirror {name} is damaged; to copy again, run `ottla topic delete {topic}`, and delete the \
+         mirror's hidden topics too",
+        name = .0,
+        topic = MirrorId::new(.0).state_topic()
+    )]
+    DamagedState(String),
     /// The command must not continue, for each of these reasons.
     #[error("{}", .0.join("; "))]
     Blocked(Vec<String>),

@@ -26,7 +26,7 @@ const MISSES_OF_DELETED_MIRROR: u32 = 10;
 /// in turn. It waits until that one has finished or has gone silent.
 ///
 /// # Errors
-/// The mirror cannot be created, belongs to another source, or has been deleted.
+/// The mirror cannot be created, belongs to another source, has been deleted, or has a state that cannot be read.
 pub async fn run(env: &dyn Environment, name: &str, settings: &Settings) -> Result<()> {
     let reader = Reader::new(env, name);
     match reader.state().await {
@@ -100,6 +100,7 @@ async fn stand_by(reader: &Reader<'_>, name: &str, own_generation: i64) -> Resul
         let (generation, (end, state)) = match async { Ok((reader.generation().await?, reader.read().await?)) }.await {
             Ok(found) => found,
             Err(Error::NotFound(_)) if misses == MISSES_OF_DELETED_MIRROR => return Err(Error::NotFound(name.into())),
+            Err(error @ (Error::UnknownStateVersion { .. } | Error::DamagedState(_))) => return Err(error),
             Err(error) => {
                 misses = if matches!(error, Error::NotFound(_)) { misses + 1 } else { 0 };
                 continue;

@@ -13,6 +13,7 @@ use ottla_protocol::extension::hidden::Chunk;
 use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchBuilder, Compression, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
+use serde::{Deserialize, Serialize};
 
 use crate::client::{Client, FetchLimits, only};
 use crate::configs::new_topic;
@@ -27,6 +28,23 @@ use crate::status::Status;
 const RANDOM_BITS: u32 = 20;
 /// The old records are deleted whenever there are this many.
 const RECORDS_PER_TRIM: i64 = 100;
+/// The version of the state's format. Raise it with every new field, also in [`Settings`], because an earlier release
+/// would drop that field when it saves the state.
+const VERSION: u32 = 1;
+
+/// The field that every version of the state has.
+#[derive(Deserialize)]
+struct Header {
+    /// A state without this field has version 1.
+    version: Option<u32>,
+}
+
+#[derive(Serialize)]
+struct Versioned<'a> {
+    version: u32,
+    #[serde(flatten)]
+    state: &'a State,
+}
 
 /// Reads the state topic of a mirror, without disturbing its process.
 pub(crate) struct Reader<'a> {
@@ -116,8 +134,7 @@ impl<'a> Reader<'a> {
             return Err(self.client.side.error(ErrorCode::OffsetNotAvailable));
         }
 
-        decode(&fetched.records)
-            .ok_or_else(|| Error::blocked(format!("this release cannot read the state of the mirror {}", self.name)))
+        decode(self.name, &fetched.records)
     }
 }
 
@@ -231,17 +248,31 @@ impl<'a> Writer<'a> {
 }
 
 fn encode(state: &State, offset: Offset) -> Chunk {
-    let json = serde_json::to_vec(state).expect("all keys of a state are strings");
+    let json = serde_json::to_vec(&Versioned { version: VERSION, state }).expect("all keys of a state are strings");
     let mut batch = BatchBuilder::new().base_offset(offset).compression(Compression::Lz4, None);
     batch.push(&NewRecord { timestamp: state.saved_at, key: None, value: Some(&json), headers: &[] });
     Chunk { offsets: offset..offset.next(), batches: batch.build() }
 }
 
-fn decode(bytes: &[u8]) -> Option<State> {
+fn decode(name: &str, bytes: &[u8]) -> Result<State> {
+    let damaged = || Error::DamagedState(name.to_owned());
+    let json = first_value(bytes).ok_or_else(damaged)?;
+
+    let header: Header = serde_json::from_slice(&json).map_err(|_| damaged())?;
+    if let Some(version) = header.version
+        && version != VERSION
+    {
+        return Err(Error::UnknownStateVersion { name: name.to_owned(), version });
+    }
+
+    serde_json::from_slice(&json).map_err(|_| damaged())
+}
+
+fn first_value(bytes: &[u8]) -> Option<Vec<u8>> {
     let batch = batches(bytes).next()?.ok()?;
     batch.check_crc().ok()?;
 
     let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).ok()?;
     let record = RecordIter::new(batch.header(), &body).next()?.ok()?;
-    serde_json::from_slice(record.value?).ok()
+    record.value.map(<[u8]>::to_vec)
 }

@@ -228,6 +228,9 @@ impl From<ottla_mirror::Error> for Error {
                 Self::new(Exit::NotFound, error.to_string()).hint("list the mirrors with `ottla mirror status`")
             }
             ottla_mirror::Error::Fenced => Self::new(Exit::Conflict, error.to_string()).hint("run the command again"),
+            ottla_mirror::Error::UnknownStateVersion { .. } | ottla_mirror::Error::DamagedState(_) => {
+                Self::new(Exit::Failure, error.to_string())
+            }
             ottla_mirror::Error::Blocked(_) => Self::new(Exit::CheckFailed, error.to_string()),
         }
     }

@@ -27,6 +27,7 @@ mod doctor;
 mod examples;
 mod failures;
 mod mirror;
+mod mirror_state;
 mod produce;
 mod producer;
 mod profile;

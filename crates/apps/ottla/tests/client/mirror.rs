@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 use crate::harness::Outcome;
 use crate::testkit::{Cluster, TempDir, exit, wait_until};
 
-struct Move {
+pub(crate) struct Move {
     source: Cluster,
-    destination: Cluster,
+    pub(crate) destination: Cluster,
 }
 
 impl Move {
     /// The source has the topic `orders`, of which the group `billing` has read 20 of 30 records.
-    fn to(destination: Cluster) -> Self {
+    pub(crate) fn to(destination: Cluster) -> Self {
         let source = Cluster::own(1);
         run(&source, "topic create orders -p 1 -c retention.ms=77000000").success();
         source.await_topic("orders");
@@ -27,7 +27,7 @@ impl Move {
     }
 
     /// Returns the arguments of a command that reads the source.
-    fn line(&self, command: &str) -> String {
+    pub(crate) fn line(&self, command: &str) -> String {
         format!(
             "mirror {command} --source {} --source-registry {}",
             self.source.bootstrap(),
@@ -39,7 +39,7 @@ impl Move {
         run(&self.destination, &self.line(command))
     }
 
-    fn await_copy(&self) {
+    pub(crate) fn await_copy(&self) {
         wait_until(|| {
             let status = run(&self.destination, "mirror status shop -o json");
             status.code == exit::SUCCESS && status.json()["items"][0]["lag"] == 0
@@ -56,7 +56,7 @@ fn register(cluster: &Cluster, subject: &str, fields: &[&str]) -> Value {
     run(cluster, &format!("schema register --subject {subject} {file} -o json")).json()["items"][0]["id"].take()
 }
 
-fn run(cluster: &Cluster, line: &str) -> Outcome {
+pub(crate) fn run(cluster: &Cluster, line: &str) -> Outcome {
     cluster.ottla(&Vec::from_iter(line.split(' ')))
 }
 
