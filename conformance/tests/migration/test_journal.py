@@ -28,9 +28,11 @@ def test_kafka_starts_only_after_a_clean_shutdown(kafka, directory):
         node.format_storage(cluster.id, lambda *args: runner.tool("kafka-storage", *args))
         start("ottla")
         runner.wait(cluster.check_balanced, "during startup")
-        ottla("produce", "orders", "--create", *VALUES)
+        # The first flushed write makes the node create its journal, in the background.
+        ottla("produce", "orders", "--create", VALUES[0])
+        wait_until((node.data / "ottla.journal").exists, "there is no journal")
+        ottla("produce", "orders", *VALUES[1:])
         node.kill()
-        assert (node.data / "ottla.journal").exists()
 
         log_length = len(node.log())
         start("kafka")

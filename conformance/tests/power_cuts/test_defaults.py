@@ -15,7 +15,7 @@ from harness.cluster.driver import Violations
 from harness.cluster.history import ChurnHistory
 from harness.cluster.load import COMPACTED_TOPICS, GROUPS, Load
 from harness.disks import FileSystem
-from harness.paths import run
+from harness.paths import run, wait_until
 
 from . import MARKS, NEEDS_DISKS
 from .nodes import PoweredCluster
@@ -55,7 +55,11 @@ def test_log_commands_miss_no_record(directory, cleanup):
     [node] = cluster.nodes
     values = [f"record-{number:04}" for number in range(1000)]
     cluster.start()
-    cluster.ottla("produce", "orders", "--create", *values)
+
+    # The first flushed write makes the node create its journal, in the background.
+    cluster.ottla("produce", "orders", "--create", values[0])
+    wait_until(lambda: node.disk.files("ottla.journal"), "there is no journal")
+    cluster.ottla("produce", "orders", *values[1:])
 
     cluster.cut_power([node])
     segments = b"".join(path.read_bytes() for path in node.disk.files("orders-0/*.log"))
