@@ -17,8 +17,9 @@ use crate::files::checkpoint::{self, LEADER_EPOCHS, LOG_STARTS, Offsets, RECOVER
 use crate::files::clean_shutdown;
 use crate::files::names::{self, DirName, FileKind, METADATA_TOPIC};
 use crate::gaps::Gaps;
+use crate::journal::{self, Overlay, Run};
 use crate::segment::MAX_RELATIVE_OFFSET;
-use crate::{Disk, DiskLock, FileMode, journal};
+use crate::{Disk, DiskFile, DiskLock, FileMode};
 
 pub use self::metadata::StoppedMetadata;
 
@@ -34,7 +35,8 @@ pub struct OpenOptions {
 pub struct StoppedLogs {
     /// The segments and metadata snapshots, sorted by partition directory and offset.
     pub segments: Vec<StoredSegment>,
-    /// Whether a crash has left a journal. The segments then lack the records that only the journal has.
+    /// Whether a crash has left a journal. The segments are then read as they will be after its replay, and must not be
+    /// repaired.
     pub has_journal: bool,
     /// Describes the checkpoint files that could not be read.
     pub warnings: Vec<String>,
@@ -56,6 +58,8 @@ pub struct StoredSegment {
     first_epoch: Option<LeaderEpoch>,
     /// Set for the last file of a log, whose end no other file reveals.
     tail: Option<Tail>,
+    /// What the journal has for this file.
+    journaled: Arc<[Run]>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -78,7 +82,8 @@ impl StoppedLogs {
     /// Lists the segments of a log directory, of a partition directory, or one segment. `path` must be absolute.
     ///
     /// # Errors
-    /// [`io::ErrorKind::WouldBlock`] if a process is using the log directory. Fails if a directory cannot be read.
+    /// [`io::ErrorKind::WouldBlock`] if a process is using the log directory. Fails if a directory cannot be read, or
+    /// if the journal cannot be replayed.
     pub fn open(disk: &dyn Disk, path: &Path, options: OpenOptions) -> io::Result<Self> {
         let exists = |path: &Path| disk.file_len(path).is_ok();
         let log_dir = path.ancestors().take(3).find(|dir| exists(&dir.join("meta.properties")));
@@ -89,12 +94,23 @@ impl StoppedLogs {
             Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem && !options.is_writable => None,
             other => other?,
         };
-        Self::list(disk, path, log_dir, lock)
+        let mut logs = Self::list(disk, path, log_dir, lock)?;
+
+        if let Some(log_dir) = log_dir
+            && let Some(mut files) = journal::read_runs(disk, log_dir)?
+        {
+            logs.has_journal = true;
+            for segment in &mut logs.segments {
+                segment.journaled = files.remove(&segment.path).unwrap_or_default().into();
+                segment.expected.size_bytes = Overlay::len_with(segment.expected.size_bytes, &segment.journaled);
+            }
+        }
+
+        Ok(logs)
     }
 
     fn list(disk: &dyn Disk, path: &Path, log_dir: Option<&Path>, lock: Option<Box<dyn DiskLock>>) -> io::Result<Self> {
-        let has_journal = log_dir.is_some_and(|dir| disk.file_len(&dir.join(journal::NAME)).is_ok());
-        let mut logs = Self { segments: Vec::new(), has_journal, warnings: Vec::new(), _lock: lock };
+        let mut logs = Self { segments: Vec::new(), has_journal: false, warnings: Vec::new(), _lock: lock };
         let checkpoints = log_dir.map(|dir| logs.read_checkpoints(disk, dir)).transpose()?;
         let checkpoints = checkpoints.unwrap_or_default();
         if log_dir == Some(path) {
@@ -169,7 +185,8 @@ impl StoppedLogs {
 
             let first_epoch = verified_epochs.epoch_at(base).or(epochs.epoch_at(base));
             let tail = end.is_none().then_some(tail);
-            StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, first_epoch, tail }
+            let partition = partition.clone();
+            StoredSegment { path, partition, is_metadata, base, expected, first_epoch, tail, journaled: Arc::default() }
         };
 
         let bases = segment_bases(&files, &bounds);
@@ -211,7 +228,7 @@ impl StoredSegment {
     /// # Errors
     /// Fails if the file exists but cannot be opened. A failed read counts as damage.
     pub fn scan(&self, disk: &dyn Disk) -> Result<impl Iterator<Item = Found> + use<>, StorageError> {
-        let file = match disk.open(&self.path, FileMode::Read) {
+        let file = match self.open(disk) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             file => Some(file.context("open", &self.path)?),
         };
@@ -254,11 +271,16 @@ impl StoredSegment {
         }))
     }
 
+    fn open(&self, disk: &dyn Disk) -> io::Result<Arc<dyn DiskFile>> {
+        let file = disk.open(&self.path, FileMode::Read)?;
+        Ok(Arc::new(Overlay { file, runs: Arc::clone(&self.journaled) }))
+    }
+
     /// Returns a function that reads the batches that [`Self::scan`] finds.
     pub fn reader<'a>(&'a self, disk: &'a dyn Disk) -> impl FnMut(&BatchInfo) -> Result<Vec<u8>, StorageError> + 'a {
         let mut opened = None;
         move |batch| {
-            let file = opened.take().map_or_else(|| disk.open(&self.path, FileMode::Read), Ok);
+            let file = opened.take().map_or_else(|| self.open(disk), Ok);
             let mut bytes = vec![0; batch.header.size_bytes as usize];
             let file = opened.insert(file.context("open", &self.path)?);
             file.read_exact_at(batch.position, &mut bytes).context("read", &self.path).map(|()| bytes)
@@ -274,7 +296,7 @@ impl StoredSegment {
             return Ok(0);
         }
 
-        let file = disk.open(&self.path, FileMode::Read).context("open", &self.path)?;
+        let file = self.open(disk).context("open", &self.path)?;
         let expected = Expected { size_bytes: damage.bytes.end, ..self.expected.clone() };
         let from = Boundary::new(damage.bytes.start, damage.offsets.start);
         Ok(Verifier::new(file, expected, from).count_valid_records())

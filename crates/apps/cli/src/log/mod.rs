@@ -74,7 +74,7 @@ impl Source {
     fn open(&self, is_writable: bool) -> Result<StoppedLogs> {
         let options = OpenOptions { is_writable };
         let opened = self.path.canonicalize().and_then(|path| StoppedLogs::open(&RealDisk::default(), &path, options));
-        let mut logs = opened.map_err(|error| {
+        let logs = opened.map_err(|error| {
             if error.kind() != io::ErrorKind::WouldBlock {
                 return Error::file("open", &self.path, &error);
             }
@@ -85,11 +85,6 @@ impl Source {
         if logs.segments.is_empty() {
             return Err(Error::new(Exit::NotFound, format!("there is no segment at {}", self.path.display()))
                 .hint("name a directory of log.dirs, a partition directory such as orders-0, or a .log file"));
-        }
-
-        if logs.has_journal {
-            let warning = "the node has crashed, so the newest records may be only in its journal, and appear damaged";
-            logs.warnings.push(warning.into());
         }
 
         Ok(logs)

@@ -16,6 +16,7 @@
 mod checksum;
 mod entry;
 mod file;
+mod overlay;
 mod replay;
 mod scratch;
 mod tail;
@@ -31,6 +32,8 @@ use parking_lot::Mutex;
 use self::checksum::{checksum, verify};
 use self::entry::{ENTRY_MAGIC, Entry, FILE_HEADER_BYTES, Kind, Layout};
 pub(crate) use self::file::JournaledFile;
+pub(crate) use self::overlay::Overlay;
+pub(crate) use self::replay::{Run, read_runs};
 use self::scratch::Scratch;
 pub(crate) use self::tail::Tail;
 use self::tail::{DrainScope, Extent};
@@ -39,9 +42,12 @@ use crate::error::{into_fatal, is_disk_full};
 use crate::{Disk, DiskFile, FileMode};
 
 /// The journal's file name within a log directory.
-pub(crate) const NAME: &str = "ottla.journal";
+const NAME: &str = "ottla.journal";
 /// The file name used while the journal is being created.
 const TMP_NAME: &str = "ottla.journal.tmp";
+/// An empty directory that exists whenever the journal does. Apache Kafka ignores unknown files, but does not start on
+/// a log directory with such a subdirectory, and prints its name. It would otherwise run without the journal's records.
+const GUARD_NAME: &str = "ottla.journal.start_ottla_and_stop_it_cleanly_to_recover_records";
 /// Maximum number of segment files with entries in one area. Once it is reached, appends to other files bypass the
 /// journal.
 const MAX_FILES_PER_AREA: usize = 500;
@@ -152,11 +158,9 @@ impl Journal {
         config: JournalConfig,
         salt: u32,
     ) -> io::Result<Arc<Self>> {
-        replay::replay_journal(disk.as_ref(), log_dir, &log_dir.join(NAME))?;
-        match disk.remove_file(&log_dir.join(TMP_NAME)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            other => other?,
-        }
+        replay::replay_journal(disk.as_ref(), log_dir)?;
+        unless_missing(disk.remove_file(&log_dir.join(TMP_NAME)))?;
+        unless_missing(disk.remove_dir_all(&log_dir.join(GUARD_NAME)))?;
         Ok(Self::absent(disk, log_dir, config, salt))
     }
 
@@ -322,7 +326,22 @@ impl Journal {
     fn evict_area(&self, area: usize, generation: u64, files: &[Arc<Tail>]) -> io::Result<()> {
         let start = self.layout().start(area);
         let part = start..start + u64::from(self.config.area_bytes);
-        files.iter().try_for_each(|tail| tail.evict(part.clone(), generation, &self.scratch, |file| self.sync(file)))
+
+        // One file after the other, so that they share a buffer.
+        for tail in files {
+            tail.drain(&DrainScope::JournalRange(part.clone()), &self.scratch)?;
+        }
+
+        // Hundreds of slow fsyncs in a row would hold back the appends for seconds.
+        let outcome = Mutex::new(Ok(()));
+        self.disk.run_parallel(files.len(), &|index| {
+            if let Some(tail) = files.get(index)
+                && let Err(error) = tail.release(generation, |file| self.sync(file))
+            {
+                *outcome.lock() = Err(error);
+            }
+        });
+        outcome.into_inner()
     }
 
     /// Prepares an area that contains invalidation entries for reuse.
@@ -442,6 +461,7 @@ impl Journal {
             // writes will report it.
             Err(_) => {
                 let _ignored = [TMP_NAME, NAME].map(|name| self.disk.remove_file(&self.log_dir.join(name)));
+                let _ignored = self.disk.remove_dir_all(&self.log_dir.join(GUARD_NAME));
                 Lifecycle::Unavailable
             }
         };
@@ -471,6 +491,10 @@ impl Journal {
 
         file.write_at(0, &[IoSlice::new(&self.layout().to_bytes())])?;
         file.sync_data()?;
+
+        self.disk.create_dir_all(&self.log_dir.join(GUARD_NAME))?;
+        self.disk.sync_dir(&self.log_dir)?;
+
         self.disk.rename(&tmp_path, &final_path)?;
         self.disk.sync_dir(&self.log_dir)?;
         Ok(file)
@@ -546,6 +570,14 @@ impl Journal {
         state.files.iter_mut().for_each(Vec::clear);
         state.lifecycle = Lifecycle::Absent;
         self.disk.remove_file(&self.log_dir.join(NAME))?;
+        self.disk.remove_dir_all(&self.log_dir.join(GUARD_NAME))?;
         self.disk.sync_dir(&self.log_dir)
+    }
+}
+
+fn unless_missing(removed: io::Result<()>) -> io::Result<()> {
+    match removed {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        other => other,
     }
 }

@@ -6,17 +6,27 @@
 //! would leave a hole that log recovery could not tell from damage.
 
 use std::io::{self, IoSlice};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::OrdMap;
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
-use super::verify;
+use super::{NAME, verify};
 use crate::files::clean_shutdown;
 use crate::{Disk, DiskFile, FileMode};
 
-/// Contiguous entries are merged into writes of up to this size.
-const RUN_BYTES: usize = 1 << 20;
+/// Contiguous data that the journal has for a segment file.
+#[derive(Debug, Clone)]
+pub(crate) struct Run {
+    pub(super) position: u64,
+    pub(super) bytes: Vec<u8>,
+}
+
+impl Run {
+    pub(super) const fn end(&self) -> u64 {
+        self.position + self.bytes.len() as u64
+    }
+}
 
 /// The content of a used area.
 struct Area {
@@ -27,9 +37,28 @@ struct Area {
 
 /// Replays the journal into the segment files that still exist, syncs them, and removes the journal. Does nothing if
 /// there is no journal.
-pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io::Result<()> {
+pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path) -> io::Result<()> {
+    let Some(files) = read_runs(disk, log_dir)? else { return Ok(()) };
+    for (path, runs) in &files {
+        let file = disk.open(path, FileMode::Write)?;
+        for run in runs {
+            file.write_at(run.position, &[IoSlice::new(&run.bytes)])?;
+        }
+        file.sync_data()?;
+    }
+
+    disk.remove_file(&log_dir.join(NAME))?;
+    disk.sync_dir(log_dir)
+}
+
+/// Returns what a replay writes to each segment file, in order, or `None` if there is no journal.
+///
+/// # Errors
+/// `InvalidData` if the journal cannot be replayed safely, or any I/O error.
+pub(crate) fn read_runs(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<OrdMap<PathBuf, Vec<Run>>>> {
+    let path = &log_dir.join(NAME);
     let journal = match disk.open(path, FileMode::Read) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         other => other?,
     };
 
@@ -46,24 +75,43 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
     let mut areas = read_areas(&*journal, path)?;
     areas.sort_unstable_by_key(|area| area.generation);
 
-    let mut invalidated: OrdMap<&str, u64> = OrdMap::new();
-    for (index, (entry, _)) in areas.iter().flat_map(Area::entries).enumerate() {
+    let mut files = OrdMap::new();
+    for (name, mut runs) in merge_entries(&areas) {
+        let path = log_dir.join(name);
+        let mut len_bytes = match disk.file_len(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            other => other?,
+        };
+
+        runs.retain(|run| {
+            let leaves_hole = run.position > len_bytes;
+            if !leaves_hole {
+                len_bytes = len_bytes.max(run.end());
+            }
+            !leaves_hole
+        });
+        files.insert(path, runs);
+    }
+
+    Ok(Some(files))
+}
+
+/// Returns the data of the intact entries that were not invalidated, by their path.
+fn merge_entries(areas: &[Area]) -> OrdMap<&str, Vec<Run>> {
+    let mut files: OrdMap<&str, Vec<Run>> = OrdMap::new();
+    for (entry, bytes) in areas.iter().flat_map(Area::entries) {
         if entry.kind == Kind::Invalidation {
-            invalidated.insert(entry.path, index as u64);
+            files.remove(entry.path);
+        } else if verify(bytes, entry.crc) {
+            let runs = files.entry(entry.path).or_default();
+            match runs.last_mut() {
+                Some(last) if last.end() == entry.position => last.bytes.extend_from_slice(bytes),
+                Some(_) | None => runs.push(Run { position: entry.position, bytes: bytes.to_vec() }),
+            }
         }
     }
 
-    let mut writer = SegmentWriter { disk, log_dir, written: OrdSet::new(), run: None };
-    for (index, (entry, bytes)) in areas.iter().flat_map(Area::entries).enumerate() {
-        let is_invalidated = invalidated.get(entry.path).is_some_and(|last| (index as u64) <= *last);
-        if !is_invalidated && verify(bytes, entry.crc) {
-            writer.write(entry.path, entry.position, bytes)?;
-        }
-    }
-
-    writer.finish()?;
-    disk.remove_file(path)?;
-    disk.sync_dir(log_dir)
+    files
 }
 
 fn read_areas(journal: &dyn DiskFile, path: &Path) -> io::Result<Vec<Area>> {
@@ -109,58 +157,5 @@ impl Area {
             rest = after;
             Some((entry, bytes))
         })
-    }
-}
-
-/// Writes replayed data into segment files.
-struct SegmentWriter<'a> {
-    disk: &'a dyn Disk,
-    log_dir: &'a Path,
-    /// The files to sync. They are not kept open, because their number may exceed the file descriptor limit.
-    written: OrdSet<String>,
-    run: Option<Run>,
-}
-
-/// Contiguous data that is written in one call.
-struct Run {
-    path: String,
-    position: u64,
-    bytes: Vec<u8>,
-}
-
-impl SegmentWriter<'_> {
-    fn write(&mut self, path: &str, position: u64, bytes: &[u8]) -> io::Result<()> {
-        if let Some(run) = &mut self.run
-            && run.path == path
-            && run.position + run.bytes.len() as u64 == position
-            && run.bytes.len() + bytes.len() <= RUN_BYTES
-        {
-            run.bytes.extend_from_slice(bytes);
-            return Ok(());
-        }
-
-        self.write_run()?;
-        self.run = Some(Run { path: path.to_owned(), position, bytes: bytes.to_vec() });
-        Ok(())
-    }
-
-    fn write_run(&mut self) -> io::Result<()> {
-        let Some(Run { path, position, bytes }) = self.run.take() else { return Ok(()) };
-        let file = match self.disk.open(&self.log_dir.join(&path), FileMode::Write) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            file => file?,
-        };
-        if position <= file.len()? {
-            file.write_at(position, &[IoSlice::new(&bytes)])?;
-            self.written.insert(path);
-        }
-
-        Ok(())
-    }
-
-    /// Writes the pending run and syncs all written files.
-    fn finish(mut self) -> io::Result<()> {
-        self.write_run()?;
-        self.written.iter().try_for_each(|path| self.disk.open(&self.log_dir.join(path), FileMode::Write)?.sync_data())
     }
 }

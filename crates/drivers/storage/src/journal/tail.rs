@@ -45,7 +45,7 @@ struct State {
     appended_bytes: u64,
     /// The length up to which space is preallocated in the segment file.
     reserved: u64,
-    /// The end of the range in the segment file that a journal replay could write to. `evict` does not reset it,
+    /// The end of the range in the segment file that a journal replay could write to. `release` does not reset it,
     /// because evicted entries can be replayed until they are overwritten.
     journaled_end: u64,
 }
@@ -262,18 +262,13 @@ impl Tail {
         state.binding.is_some()
     }
 
-    /// Evicts the file from a range of the journal that is about to be reused.
-    ///
-    /// Drains the data in that range. Also syncs the segment file if an acknowledged flush relies on the journal.
-    pub(super) fn evict(
+    /// Lets the journal overwrite the file's entries of `generation`, which must have been drained. Syncs the segment
+    /// file if an acknowledged flush relies on the journal.
+    pub(super) fn release(
         &self,
-        part: Range<u64>,
         generation: u64,
-        scratch: &Scratch,
         sync: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
     ) -> io::Result<()> {
-        self.drain(&DrainScope::JournalRange(part), scratch)?;
-
         let needs_sync = {
             let mut state = self.state.write();
             if !state.is_acked_via_journal {
