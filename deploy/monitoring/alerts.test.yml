@@ -103,15 +103,12 @@ tests:
   - name: replication
     interval: 1m
     input_series:
-      - {series: 'ottla_unclean_leader_elections_total{job="bad"}', values: 0x20 1x19}
-      - {series: 'ottla_unclean_leader_elections_total{job="ok"}', values: 1x20 0x19}
       - {series: 'ottla_isr_shrinks_total{job="bad"}', values: 0+1x40}
       - {series: 'ottla_isr_shrinks_total{job="ok"}', values: 0x20 500x19}
     promql_expr_test:
       - expr: *firing
         eval_time: 40m
         exp_samples:
-          - {labels: '{alertname="OttlaUncleanElection", job="bad"}', value: 1}
           - {labels: '{alertname="OttlaIsrFlapping", job="bad"}', value: 1}
 
   - name: produce requests

@@ -35,12 +35,6 @@ groups:
 
   - name: ottla-replication
     rules:
-      - alert: OttlaUncleanElection
-        expr: max by (job) (increase(ottla_unclean_leader_elections_total[1h])) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "A leader election in {{ $labels.job }} may have lost records"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlauncleanelection
       - alert: OttlaIsrFlapping
         expr: sum by (job) (rate(ottla_isr_shrinks_total[5m])) > 0
         for: 30m

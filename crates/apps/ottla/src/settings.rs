@@ -76,6 +76,11 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
     }
 
+    // A node that joins a cluster holds replicas of records that the cluster may have to keep.
+    if args.is_temporary() && args.join.is_empty() {
+        sources.mark_temporary();
+    }
+
     if args.no_registry {
         sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
     }

@@ -82,7 +82,7 @@ kinds! {
     "different_settings": Nodes, nodes::DifferentSettings;
     "unrepairable_records": Storage, replicas::UnrepairableRecords;
     "damaged_records": Storage, replicas::DamagedRecords;
-    "lost_records": Storage, replicas::LostRecords;
+    "lost_records": Storage, losses::LostRecords;
     "offline_replicas": Storage, replicas::OfflineReplicas;
     "withdrawn_replicas": Storage, replicas::WithdrawnReplicas;
     "uncleanable_logs": Storage, replicas::UncleanableLogs;

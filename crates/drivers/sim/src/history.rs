@@ -333,8 +333,8 @@ pub struct FinalLog {
 }
 
 impl History {
-    /// Marks all acks=1 sends as having an unknown outcome. This is needed with replication, because a new leader may
-    /// lack those records and reuse their offsets.
+    /// Marks all acks=1 sends as having an unknown outcome. They wait neither for followers nor for a flush, so a
+    /// new leader or a power loss may take their records, and their offsets are then reused.
     pub fn discard_leader_only_acks(&mut self) {
         for op in &mut self.operations {
             if let OpKind::Send { acks: 1, base_offset, .. } = &mut op.kind {

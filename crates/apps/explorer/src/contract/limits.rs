@@ -90,6 +90,7 @@ const TOPIC_KEYS: &[&str] = &[
     "max.message.bytes",
     "min.cleanable.dirty.ratio",
     "min.insync.replicas",
+    "ottla.flush.before.ack",
     "retention.bytes",
     "retention.ms",
     "segment.bytes",

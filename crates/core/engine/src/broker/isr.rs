@@ -156,13 +156,19 @@ fn partition_data(proposal: &IsrProposal) -> PartitionData {
         broker_epoch: epoch.map_or(-1, BrokerEpoch::get),
         ..Default::default()
     };
-    PartitionData {
+
+    let mut data = PartitionData {
         partition_index: proposal.log.partition.get(),
         leader_epoch: proposal.leader_epoch.get(),
         new_isr_with_epochs: proposal.isr.iter().map(member).collect(),
         partition_epoch: proposal.partition_epoch.get(),
         ..Default::default()
+    };
+
+    if let Some(loss) = proposal.loss {
+        loss.write(&mut data.unknown_tagged_fields);
     }
+    data
 }
 
 /// Returns `None` if the outcome is unknown: the controller may have committed the proposal despite the error.

@@ -49,6 +49,8 @@ pub(super) struct Lifecycle {
     incarnation_id: Uuid,
     /// The broker epoch of the previous incarnation, if it shut down cleanly (KIP-966).
     previous_broker_epoch: Option<i64>,
+    /// Whether the previous incarnation, if there was one, ended without a clean shutdown.
+    has_crashed: bool,
     /// Whether the broker is registering a second time, because it lost records despite a clean shutdown.
     is_reregistering: bool,
     /// When the first registration response arrived. The registration timeout starts here.
@@ -62,6 +64,7 @@ impl Lifecycle {
             static_config,
             incarnation_id,
             previous_broker_epoch: None,
+            has_crashed: false,
             is_reregistering: false,
             registering_since: None,
             controlled_shutdown_since: Mono::default(),
@@ -74,6 +77,12 @@ impl Lifecycle {
             shared.state = BrokerState::Starting;
         }
         self.previous_broker_epoch = previous_broker_epoch;
+        self.has_crashed = previous_broker_epoch.is_none();
+    }
+
+    /// Returns whether the logs that are being opened are those that a crash has left.
+    pub(super) fn is_recovering_from_crash(&self, state: BrokerState) -> bool {
+        self.has_crashed && state == BrokerState::Recovering
     }
 
     pub(super) fn register(&self, log_dirs: &LogDirs, shared: &mut Shared) {

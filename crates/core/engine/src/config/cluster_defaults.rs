@@ -120,6 +120,8 @@ pub(crate) fn for_backup(layers: Layers<'_>) -> Properties {
         }
     }
 
+    // The backup of a temporary node must not give a cluster that does not flush.
+    defaults.remove(topic::FLUSH_BEFORE_ACK);
     defaults
 }
 
@@ -140,7 +142,7 @@ fn backup_keys() -> impl Iterator<Item = &'static ConfigKey> {
 }
 
 fn keys() -> impl Iterator<Item = &'static ConfigKey> {
-    let topic_defaults = topic::KEYS.iter().filter(|key| key.status == Status::Supported && !key.synonyms.is_empty());
+    let topic_defaults = topic::all().filter(|key| key.status == Status::Supported && !key.synonyms.is_empty());
     topic_defaults.chain(BROKER_PROPERTIES.into_iter().filter_map(broker::find))
 }
 

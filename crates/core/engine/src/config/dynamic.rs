@@ -3,6 +3,9 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::loss::LOSSES_ACKNOWLEDGED;
+use ottla_protocol::ids::Timestamp;
+
 use super::broker::is_balancer_property;
 use super::connections::is_connection_property;
 use super::cordoned::CORDONED_LOG_DIRS;
@@ -47,6 +50,7 @@ const RECONFIGURABLE: &[&str] = &[
     "log.cleaner.dedupe.buffer.size",
     "log.cleaner.io.max.bytes.per.second",
     "log.cleaner.threads",
+    LOSSES_ACKNOWLEDGED,
     "num.replica.fetchers",
     OFFSETS_AUTO_REPLICATION,
     BACKUP_INTERVAL,
@@ -76,6 +80,13 @@ const RECONFIGURABLE: &[&str] = &[
 /// dynamic, so callers must check for those separately.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
     RECONFIGURABLE.contains(&name) || is_connection_property(name) || is_balancer_property(name)
+}
+
+impl Layers<'_> {
+    /// Returns the time up to which an operator has seen the losses of records.
+    pub(crate) fn losses_acknowledged_until(&self) -> Timestamp {
+        Timestamp::new(Reader { layers: *self }.integer(LOSSES_ACKNOWLEDGED))
+    }
 }
 
 impl NodeConfig {

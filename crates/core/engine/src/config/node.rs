@@ -112,6 +112,9 @@ pub struct NodeConfig {
     /// Whether `node.id` was just auto-assigned, in which case another new node may have picked the same id. Set by the
     /// driver.
     pub is_id_provisional: bool,
+    /// Whether the node's data need not survive a power loss. Without `ottla.flush.before.ack`, such a node flushes no
+    /// records at all, and does not take a crash for a loss. Set by the driver.
+    pub is_temporary: bool,
     /// The lowest producer id that the controller allocates. A driver raises it when it replaces a cluster whose
     /// producers may still be running.
     pub first_producer_id: i64,
@@ -284,6 +287,7 @@ impl NodeConfig {
         Ok(Self {
             node_id,
             is_id_provisional: false,
+            is_temporary: false,
             first_producer_id: 0,
             requires_cluster_listeners: false,
             has_unchecked_defaults: false,

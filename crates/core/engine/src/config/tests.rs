@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 
 use super::*;
-use ottla_protocol::log::LogConfig;
+use ottla_protocol::log::{FlushScope, LogConfig};
 
 fn properties(pairs: &[(&str, &str)]) -> Properties {
     pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect()
@@ -62,7 +62,8 @@ fn topic_without_overrides_uses_log_defaults() {
     let none = ConfigMap::new();
     let layers = Layers { broker: &none, cluster: &none, properties: &none };
     let config = layers.topic_config(&none);
-    let expected = LogConfig { retention_ms: Some(604_800_000), ..LogConfig::default() };
+    let expected =
+        LogConfig { retention_ms: Some(604_800_000), flush_scope: FlushScope::Everything, ..LogConfig::default() };
     assert_eq!(*config.log, expected);
     assert_eq!(config.min_insync_replicas, 1);
     assert!(!config.unclean_leader_election_enable);

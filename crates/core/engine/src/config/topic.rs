@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-pub use ottla_protocol::config::topic::{EXTENSIONS, KEYS, find, restore};
+pub use ottla_protocol::config::topic::{EXTENSIONS, FLUSH_BEFORE_ACK, KEYS, all, find, restore};
 pub(super) use ottla_protocol::config::topic::{INTERNAL_SEGMENT_BYTES, schema_validation};
 
 use super::{ConfigKey, Validate as _};

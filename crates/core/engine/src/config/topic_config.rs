@@ -7,7 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::balancer::MOVING_PARTITIONS;
-use ottla_protocol::log::{CleanupPolicy, LogConfig, Tiering};
+use ottla_protocol::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
 };
@@ -34,6 +34,8 @@ pub struct TopicConfig {
     pub min_insync_replicas: u32,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
+    /// `errors.deadletterqueue.group.enable`.
+    pub accepts_dead_letters: bool,
     /// `max.decompressed.message.bytes`.
     pub max_decompressed_message_bytes: u32,
     /// How keys are validated against the schema registry, if at all.
@@ -99,6 +101,7 @@ impl TopicReader<'_> {
             file_delete_delay_ms: self.integer("file.delete.delay.ms"),
             flush_messages: self.bounded("flush.messages").map(i64::unsigned_abs),
             flush_ms: self.bounded("flush.ms"),
+            flush_scope: self.flush_scope(),
             index_interval_bytes: self.unsigned("index.interval.bytes"),
             max_compaction_lag_ms,
             max_message_bytes: self.unsigned("max.message.bytes"),
@@ -134,12 +137,17 @@ impl TopicReader<'_> {
             is_restoring,
             min_insync_replicas: self.unsigned("min.insync.replicas"),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
+            accepts_dead_letters: self.boolean("errors.deadletterqueue.group.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
             key_schema: self.schema_rule(schema_validation::FOR_KEYS),
             value_schema: self.schema_rule(schema_validation::FOR_VALUES),
             leader_throttled_replicas: self.throttled_replicas("leader"),
             follower_throttled_replicas: self.throttled_replicas("follower"),
         }
+    }
+
+    fn flush_scope(&self) -> FlushScope {
+        if self.boolean(topic::FLUSH_BEFORE_ACK) { FlushScope::Everything } else { FlushScope::Essential }
     }
 
     fn tiering(&self) -> Tiering {

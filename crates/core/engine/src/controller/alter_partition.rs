@@ -20,7 +20,8 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
+use ottla_protocol::extension::loss::Loss;
+use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::AlterPartitionRequest;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData as Proposal};
 use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse, PartitionData, TopicData};
@@ -70,11 +71,17 @@ impl Controller {
         let members = members(proposal);
         self.check_proposal(node, partition, proposal, &members)?;
 
-        let next = Partition {
+        let mut next = Partition {
             isr: members.iter().map(|member| NodeId::new(member.broker_id)).collect(),
             leader_recovery_state: proposal.leader_recovery_state,
             ..partition.clone()
         };
+
+        if let Some(loss) = Loss::read(&proposal.unknown_tagged_fields) {
+            // Whatever the leader's clock says, no operator has seen this loss yet.
+            let unseen = Timestamp::new(self.layers().losses_acknowledged_until().get().saturating_add(1));
+            next.losses.add(Loss { detected_at: loss.detected_at.max(unseen), ..loss });
+        }
 
         let config = self.election_config(topic, shared);
         let change = self.plan_change(topic, id, next, config, Preference::Leader, Excluded::default());

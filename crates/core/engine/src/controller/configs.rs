@@ -557,7 +557,7 @@ fn check_broker_value(name: &str, value: &str) -> Outcome {
     key.check(value).map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
     key.check_supported(value).map_err(reject)?;
 
-    let is_topic_default = topic::KEYS.iter().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));
+    let is_topic_default = topic::all().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));
     if is_topic_default || is_reconfigurable(name) || key.status == Status::NoEffect {
         Ok(())
     } else {

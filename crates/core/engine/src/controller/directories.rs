@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
@@ -40,10 +41,15 @@ impl Controller {
 
         let mut directories = partition.directories.clone();
         *directories.get_mut(index)? = UNASSIGNED_DIRECTORY;
+
+        let mut losses = partition.losses.clone();
+        losses.expect(partition.leader_epoch.next(), LossCause::UncleanElection);
+
         Some(PartitionChangeRecord {
             partition_id: log.partition.get(),
             topic_id: log.topic_id,
             directories: Some(directories),
+            unknown_tagged_fields: losses.to_fields(),
             ..Default::default()
         })
     }

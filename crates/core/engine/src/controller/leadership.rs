@@ -3,12 +3,13 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
+use ottla_protocol::log::FlushScope;
 use ottla_protocol::messages::PartitionChangeRecord;
 
 use super::Controller;
 use super::partition_change::{Preference, Rules, change};
 use crate::config::{ConfigMap, ElectionConfig};
-use crate::metadata::{ConfigResource, Image, LOST_DIRECTORY, Partition, PartitionEntry, Topic};
+use crate::metadata::{ConfigResource, Image, LOST_DIRECTORY, Partition, PartitionEntry, Topic, topic_config};
 
 /// The directory id of a replica that its broker has not assigned to a log directory yet (KIP-858).
 pub(super) const UNASSIGNED_DIRECTORY: Uuid = Uuid::from_u128(1);
@@ -196,6 +197,9 @@ impl Controller {
             status: &|node| self.status(node),
             leaving: excluded.node,
             unclean: if excluded.departure == Departure::Unclean { excluded.node } else { None },
+            commits_unflushed: &|| {
+                topic_config(&self.image, &self.config, topic).log.flush_scope == FlushScope::Essential
+            },
         };
 
         let change = change(before, next, &rules)?;

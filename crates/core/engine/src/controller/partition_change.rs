@@ -24,9 +24,11 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::extension::status::{BrokerStatus, LeaderRank};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::PartitionChangeRecord;
+use ottla_protocol::wire::UnknownTags;
 
 use crate::metadata::{NO_LEADER, Partition, node_ids_to_wire};
 
@@ -46,6 +48,8 @@ pub(super) enum Preference {
     RequestedFirstReplica,
     /// The replica with the best log, used only if no ISR or ELR member can lead.
     BestLog(NodeId),
+    /// The same, if that log contains the log of a replica that had every committed record.
+    CompleteLog(NodeId),
 }
 
 /// The settings and constraints for one partition change.
@@ -65,6 +69,8 @@ pub(super) struct Rules<'a> {
     pub(super) leaving: Option<NodeId>,
     /// A replica that may have lost records that it had acknowledged.
     pub(super) unclean: Option<NodeId>,
+    /// Returns whether a replica that has crashed may have lost committed records with its page cache.
+    pub(super) commits_unflushed: &'a dyn Fn() -> bool,
 }
 
 /// The result of an election.
@@ -93,6 +99,10 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
     }
 
     let election = elect(&next, rules);
+    if let Some(cause) = possible_loss(&next, election, rules) {
+        next.losses.expect(next.leader_epoch.next(), cause);
+    }
+
     install_leader(&mut next, election);
     prune_candidates(&mut next, rules);
     remember_last_leader(before, &mut next, rules);
@@ -238,6 +248,17 @@ fn elect(next: &Partition, rules: &Rules<'_>) -> Election {
     unclean_leader(next, rules).map_or(Election::NoLeader, Election::Unclean)
 }
 
+/// Returns why the elected replica may lack committed records, if it may (ADR 0044).
+fn possible_loss(next: &Partition, election: Election, rules: &Rules<'_>) -> Option<LossCause> {
+    let Election::Unclean(leader) = election else { return None };
+
+    let was_complete = next.last_known_elr.contains(&leader) || rules.preference == Preference::CompleteLog(leader);
+    if !was_complete {
+        return Some(LossCause::UncleanElection);
+    }
+    (rules.commits_unflushed)().then_some(LossCause::Unflushed)
+}
+
 fn install_leader(next: &mut Partition, election: Election) {
     match election {
         Election::InSync(leader) => next.leader = Some(leader),
@@ -267,7 +288,7 @@ fn in_sync_leader(partition: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
         let is_preferred = match rules.preference {
             Preference::FirstReplica => first == best,
             Preference::RequestedFirstReplica => first == best || rank(first) == LeaderRank::Suspect,
-            Preference::Leader | Preference::BestLog(_) => false,
+            Preference::Leader | Preference::BestLog(_) | Preference::CompleteLog(_) => false,
         };
         if is_preferred {
             return Some(first);
@@ -282,7 +303,7 @@ fn in_sync_leader(partition: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
 
 /// Picks a leader that may lack committed records, if the rules allow one.
 fn unclean_leader(next: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
-    if let Preference::BestLog(node) = rules.preference
+    if let Preference::BestLog(node) | Preference::CompleteLog(node) = rules.preference
         && (rules.can_lead)(node)
     {
         return Some(node);
@@ -324,6 +345,7 @@ fn build_change_record(before: &Partition, next: &Partition) -> Option<Partition
         directories: (before.directories != next.directories).then(|| next.directories.clone()),
         eligible_leader_replicas: changed(&before.eligible_leader_replicas, &next.eligible_leader_replicas),
         last_known_elr: changed(&before.last_known_elr, &next.last_known_elr),
+        unknown_tagged_fields: if before.losses == next.losses { UnknownTags::NONE } else { next.losses.to_fields() },
         ..unchanged.clone()
     };
     (record != unchanged).then_some(record)

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::Losses;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 
 use super::Controller;
@@ -83,6 +84,7 @@ impl Controller {
             partition_epoch: PartitionEpoch::new(0),
             eligible_leader_replicas: Vec::new(),
             last_known_elr: Vec::new(),
+            losses: Losses::default(),
         })
     }
 

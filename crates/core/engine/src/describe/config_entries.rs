@@ -111,8 +111,7 @@ fn synonyms(key: &ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Sourc
 
 /// For a millisecond property without a default, returns the default of its minutes or hours variant.
 fn coarser_default(key: &ConfigKey) -> Option<LayerValue> {
-    let family =
-        topic::KEYS.iter().map(|topic| topic.synonyms).find(|family| family.iter().any(|s| s.name == key.name))?;
+    let family = topic::all().map(|topic| topic.synonyms).find(|family| family.iter().any(|s| s.name == key.name))?;
     family.iter().skip_while(|synonym| synonym.name != key.name).find_map(|synonym| {
         Some(LayerValue {
             name: synonym.name.to_string(),

@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::loss::Losses;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::{DeletedLog, LogId};
 
@@ -33,6 +34,8 @@ pub struct HostedPartition {
     pub adding: Vec<NodeId>,
     /// Whether the controller counts on replicas outside the ISR to have all committed records (KIP-966).
     pub has_eligible_replicas: bool,
+    /// Where committed records may have been lost (ADR 0044).
+    pub losses: Losses,
 }
 
 impl HostedPartition {
@@ -51,6 +54,7 @@ impl HostedPartition {
             isr: partition.isr.clone(),
             adding: partition.adding.clone(),
             has_eligible_replicas: !partition.eligible_leader_replicas.is_empty(),
+            losses: partition.losses.clone(),
         })
     }
 

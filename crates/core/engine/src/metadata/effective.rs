@@ -6,9 +6,11 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
+use ottla_protocol::log::FlushScope;
 
 use crate::config::{ConfigMap, ConfigValue, Layers, NodeConfig, Source, TopicConfig, format_value, topic};
 
+use super::coordinator_topics::CoordinatorTopic;
 use super::image::{ConfigResource, Image, Topic};
 use super::internal_topic::InternalTopic;
 
@@ -26,10 +28,37 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
     let overrides = image.configs.get(&ConfigResource::topic(&topic.name));
     let mut effective = layers(image, config).topic_config(overrides);
-    if let Some(internal) = InternalTopic::by_name(&topic.name, config) {
+    let internal = InternalTopic::by_name(&topic.name, config);
+    if let Some(internal) = internal {
         internal.restrict(Arc::make_mut(&mut effective.log), overrides);
     }
+
+    if effective.log.flush_scope != FlushScope::Everything {
+        let is_essential = is_essential(&effective, internal, image);
+        Arc::make_mut(&mut effective.log).flush_scope = match (config.is_temporary, is_essential) {
+            (true, _) => FlushScope::Nothing,
+            (false, true) => FlushScope::Everything,
+            (false, false) => FlushScope::Essential,
+        };
+    }
+
     effective
+}
+
+/// Returns whether a topic is flushed even without `ottla.flush.before.ack`, because the loss of its latest records
+/// would take more than those.
+fn is_essential(topic: &TopicConfig, internal: Option<InternalTopic>, image: &Image) -> bool {
+    match internal {
+        // A restore and a mirror copy the groups' positions too.
+        Some(InternalTopic::Coordinator(CoordinatorTopic::Offsets | CoordinatorTopic::ShareState)) => {
+            image.configs.has_hidden_topics()
+        }
+        // Partitions, replicas and serializers would remember epochs, segments and ids that these have forgotten.
+        Some(InternalTopic::Coordinator(CoordinatorTopic::Transactions | CoordinatorTopic::RemoteLog)) => true,
+        Some(InternalTopic::Registry) => true,
+        // These hold copies, whose originals are given up.
+        None => topic.is_restoring || topic.accepts_dead_letters,
+    }
 }
 
 /// Returns the effective values of the configs that decide which of a topic's records are deleted.

@@ -13,7 +13,7 @@ use super::Node;
 use crate::budget::{PartitionFootprint, config_bytes};
 use crate::interface::event::PartitionName;
 use crate::interface::memory::BudgetReport;
-use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
+use crate::metadata::{Broker, PartitionChanges, PartitionCounts, layers};
 use crate::primitives::time::Mono;
 use crate::quorum::raft::QuorumStatus;
 
@@ -65,7 +65,8 @@ impl Node {
         let restores = restores.filter_map(|(topic, _)| self.unfinished_restore(topic));
         let budgets = self.budgets().filter_map(|report| report.into_problem(&self.budgets.pool));
         let quorum = no_controller.into_iter().chain(leaderless).chain(recovering).chain(damaged);
-        quorum.chain(self.broker.problems(&self.config)).chain(restores).chain(budgets)
+        let losses = self.broker.losses(layers(self.image(), &self.config).losses_acknowledged_until());
+        quorum.chain(self.broker.problems(&self.config)).chain(losses).chain(restores).chain(budgets)
     }
 
     /// Returns the status of the kinds of state that the engine owns. The driver knows that of the others.

@@ -5,10 +5,11 @@ use alloc::vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerIdAndEpoch, Sequence};
-use ottla_protocol::log::{AppendReport, DiskJob, LogWrite, PendingBatch, SequenceCheck};
+use ottla_protocol::log::{AppendReport, DiskJob, LogWrite, PendingBatch, ProducerState, SequenceCheck};
 use ottla_protocol::records::{CheckedBatch, TimestampType, end_txn_batch};
 
 use super::Replica;
+use super::losses::abort_of_abandoned;
 use super::progress::Advance;
 use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
 use super::state::tail::InFlight;
@@ -63,29 +64,52 @@ impl Replica {
         self.check_appendable(acks)?;
 
         let summary = batch.summary;
-        let base_offset = self.next_offset();
-        if expected_offset.is_some_and(|expected| expected != base_offset) {
+        if expected_offset.is_some_and(|expected| expected != self.next_offset()) {
             return Err(ErrorCode::OffsetOutOfRange.into());
         }
-        let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
 
         let state = summary.producer.and_then(|producer| self.tail.producer(producer.id, &self.derived));
         self.verifications.check_transaction(&summary, &check, state.as_ref())?;
-        if state.is_none() {
-            self.verifications.check_first_batch(&summary, now.mono)?;
+
+        // A coordinator would not see a marker that this replica adds to its log.
+        let is_from_coordinator = matches!(waiter, Waiter::Coordinator { .. });
+        match &state {
+            None => self.verifications.check_first_batch(&summary, now.mono)?,
+            Some(state) if summary.is_transactional && !is_from_coordinator => {
+                self.check_continuation(&summary, &check, state)?;
+
+                if let Some(abort) = abort_of_abandoned(&summary, state, now.wall) {
+                    let Append { batch: marker, check: marker_check, .. } = abort.into();
+                    self.write(marker, &marker_check, Some(state.clone()), waiter.cause(), now, effects)?;
+                    return self.try_append(
+                        Append { batch, check, expected_offset: None },
+                        acks,
+                        waiter,
+                        now,
+                        done,
+                        effects,
+                    );
+                }
+            }
+            Some(_) => {}
         }
 
-        let admitted = self.tail.admit(&summary, check.marker(), end, state, waiter.cause());
-        match admitted.map_err(|error| error.code())? {
+        let base_offset = self.next_offset();
+        match self.write(batch, &check, state, waiter.cause(), now, effects)? {
             SequenceCheck::New => {
                 self.verifications.on_appended(&summary, &check);
+                if acks != Acks::All {
+                    self.unawaited_end = self.next_offset();
+                }
+
                 let log_append_time =
                     (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
-                self.waiters.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
-
-                let leader_epoch = self.leader_epoch();
-                let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
-                effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
+                let acked = Acked { base_offset, log_append_time, is_duplicate: false };
+                if acks != Acks::All && self.is_pacing(now.mono) {
+                    self.waiters.pace(self.next_offset(), waiter, acked);
+                } else {
+                    self.waiters.wait(self.next_offset(), acks, waiter, Ok(acked));
+                }
             }
             SequenceCheck::Duplicate { base_offset, timestamp } => {
                 let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
@@ -97,6 +121,28 @@ impl Replica {
         }
 
         Ok(())
+    }
+
+    /// Checks a batch against the `state` of its producer. If the batch is new, assigns its offsets and writes it.
+    fn write(
+        &mut self,
+        CheckedBatch { bytes, summary }: CheckedBatch,
+        check: &TransactionCheck,
+        state: Option<ProducerState>,
+        cause: Cause,
+        now: Now,
+        effects: &mut Effects,
+    ) -> Result<SequenceCheck, ErrorCode> {
+        let base_offset = self.next_offset();
+        let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
+
+        let verdict = self.tail.admit(&summary, check.marker(), end, state, cause).map_err(|error| error.code())?;
+        if verdict == SequenceCheck::New {
+            let batches = vec![PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch() }];
+            effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
+        }
+
+        Ok(verdict)
     }
 
     /// Responds to a duplicate that is so old that its offset is no longer known, except that it lies below `before`.
@@ -176,8 +222,13 @@ impl Replica {
         }
         self.report_append(&append, report, events);
 
-        let needs_flush = self.flusher.is_required(append.end, &self.config.log);
-        self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });
+        if self.requires_flush(&append) {
+            self.flusher.require(append.end);
+        }
+
+        let needs_flush = self.flusher.delays_ack(append.end, &self.config.log);
+        let size_bytes = report.size_bytes;
+        self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes, needs_flush, written_at: now.mono });
         self.flush_if_due(now, effects);
 
         let cause = Cause::Event(self.last_append_event);

@@ -60,7 +60,7 @@ impl Replica {
         let is_ready = self.is_online()
             && !self.is_leader()
             && self.tail.in_flight_count() == 0
-            && self.watermarks.ackable_offset() == self.next_offset()
+            && self.committable_offset() == self.next_offset()
             && !self.is_reopening()
             && !self.awaits_restart()
             && !self.flusher.delays_truncation();
@@ -135,7 +135,8 @@ impl Replica {
 
         let size_bytes = pending.iter().map(|batch| batch.summary.size_bytes).sum();
         let cause = self.leader().map_or(Cause::Node, Cause::Leader);
-        self.tail.push(InFlight { base, end, size_bytes, producer_id: None, is_fetched: true, cause });
+        let has_transaction = pending.iter().any(|batch| batch.summary.is_transactional);
+        self.tail.push(InFlight { base, end, size_bytes, producer_id: None, has_transaction, is_fetched: true, cause });
         effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches: pending, now: now.wall })));
         Ok(())
     }
@@ -154,7 +155,7 @@ impl Replica {
         }
     }
 
-    /// Adopts the leader's high watermark, capped at this replica's `ackable_offset`.
+    /// Adopts the leader's high watermark, capped at this replica's committable offset.
     ///
     /// The high watermark never decreases, even if a new leader reports a lower value.
     pub(crate) fn on_leader_high_watermark(

@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::Loss;
 use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
 use ottla_protocol::log::LogId;
@@ -25,6 +26,8 @@ pub(crate) struct IsrProposal {
     pub(crate) partition_epoch: PartitionEpoch,
     /// The proposed members, sorted by node id, each with its broker epoch if known.
     pub(crate) isr: Vec<(NodeId, Option<BrokerEpoch>)>,
+    /// A loss for the controller to record. The members may then be unchanged.
+    pub(crate) loss: Option<Loss>,
 }
 
 impl Replica {
@@ -74,7 +77,7 @@ impl Replica {
         if has_changed { self.advance_offsets(Cause::Node, now, done, effects, events) } else { Advance::default() }
     }
 
-    /// Returns a proposal if the ISR should shrink or expand.
+    /// Returns a proposal if the ISR should shrink or expand, or if there is a loss to report.
     pub(crate) fn propose_isr(&mut self, broker_epoch: BrokerEpoch, now: Now) -> Option<IsrProposal> {
         if !self.is_online() || self.is_reopening() {
             return None;
@@ -91,6 +94,7 @@ impl Replica {
             must_be_caught_up: !self.has_min_isr(),
             min_kept_size: self.min_kept_isr(),
             lag_max_ms: self.role.lag_time_max_ms(),
+            has_report: self.has_loss_to_report(),
         };
 
         let isr = self.role.leadership_mut()?.propose(&rules, broker_epoch, now.mono)?;
@@ -99,6 +103,7 @@ impl Replica {
             leader_epoch: self.leader_epoch(),
             partition_epoch: self.role.partition_epoch(),
             isr,
+            loss: self.report_loss(now.wall),
         })
     }
 
@@ -113,6 +118,8 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
+        self.on_loss_outcome(based_on, outcome);
+
         // The change may have completed the move, which raises the min ISR, or may have left an ELR. The response shows
         // neither, so the proposal stays in flight until the metadata arrives.
         let is_new_state =

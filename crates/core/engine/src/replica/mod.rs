@@ -19,13 +19,15 @@
 //! An unexpected disk report in `Opening` or `Online` also takes the replica `Offline` and fails all waiters. A replica
 //! never leaves `Offline`.
 //!
-//! An offset passes through four stages:
+//! An offset passes through five stages:
 //!
 //! 1. *Assigned* (below `next_offset`): its append is in flight.
 //! 2. *Written* (below `log_end_offset`).
-//! 3. *Ackable* (below `ackable_offset`): written, and flushed if the topic's flush settings require it. This satisfies
-//!    `acks=1`.
-//! 4. *Committed* (below `high_watermark`): every in-sync replica had the record while the ISR satisfied
+//! 3. *Ackable* (below `ackable_offset`): written, and flushed if `flush.messages` or `flush.ms` require it. This
+//!    satisfies `acks=1`.
+//! 4. *Committable* (below `committable_offset`): flushed, unless `ottla.flush.before.ack` is off. A follower reports
+//!    only this offset to its leader.
+//! 5. *Committed* (below `high_watermark`): every in-sync replica had the record while the ISR satisfied
 //!    `min.insync.replicas`. A leader derives the high watermark from its followers' fetches ([`leading`]). A
 //!    follower takes it from the leader's responses ([`following`]).
 //!
@@ -38,7 +40,9 @@ mod failures;
 mod following;
 mod leading;
 mod log_start;
+mod losses;
 mod opening;
+mod pacing;
 mod parked_reads;
 mod progress;
 mod remote;
@@ -80,6 +84,7 @@ pub(crate) use state::role::IsrOutcome;
 pub(crate) use state::verifications::{Guard, Marker, TransactionCheck};
 pub(crate) use throttle::Throttle;
 
+use losses::LossState;
 use state::acks::Waiters;
 use state::availability::Availability;
 use state::bounds::LogBounds;
@@ -129,7 +134,12 @@ pub(crate) struct Replica {
     flusher: Flusher,
     watermarks: Watermarks,
     waiters: Waiters,
+    /// The end of the latest append whose producer does not wait for the commit.
+    unawaited_end: Offset,
+    /// See [`pacing`].
+    paced_until: Mono,
     verifications: Verifications,
+    losses: LossState,
     tier: Tier,
     write_rate: WriteRate,
     /// The sequence number of the latest append event, used as the cause of later events.
@@ -161,7 +171,10 @@ impl Replica {
             flusher: Flusher::default(),
             watermarks: Watermarks::default(),
             waiters: Waiters::default(),
+            unawaited_end: Offset::ZERO,
+            paced_until: Mono::default(),
             verifications: Verifications::default(),
+            losses: LossState::new(hosted.losses.clone()),
             tier: Tier::default(),
             write_rate: WriteRate::default(),
             last_append_event: 0,
@@ -181,6 +194,8 @@ impl Replica {
         if !self.role.apply(hosted, self.next_offset(), now.mono) {
             return Advance::default();
         }
+
+        self.losses.recorded.clone_from(&hosted.losses);
 
         if self.leader_epoch() > previous_epoch {
             // Drop the pending transaction verifications when the leader epoch changes. As a follower, this replica may

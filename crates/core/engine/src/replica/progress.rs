@@ -1,10 +1,11 @@
 //! Flushes, commits and acknowledges the written records.
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, FlushReport, StorageError};
+use ottla_protocol::log::{DiskJob, FlushReport, FlushScope, StorageError};
 
 use super::Replica;
 use super::state::acks::Completion;
+use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::event::{Cause, EventKind, Events, Isolation};
 use crate::primitives::time::{Mono, Now};
@@ -52,8 +53,56 @@ impl Replica {
         self.watermarks.advance_ackable(self.flusher.flushed_offset());
         let advance = self.advance_high_watermark(cause, now, effects, events);
         self.check_invariants(done, events);
+
+        if !self.is_pacing(now.mono) {
+            self.waiters.end_pacing();
+        }
         self.acknowledge(done);
         advance
+    }
+
+    /// Returns the end of the records that wait for no write and no flush of this replica.
+    pub(super) fn committable_offset(&self) -> Offset {
+        let ackable_offset = self.watermarks.ackable_offset();
+        if self.flusher.is_behind() { ackable_offset.min(self.flusher.flushed_offset()) } else { ackable_offset }
+    }
+
+    /// Returns the end of the records that a partition's only replica has acknowledged, if some still wait for a flush.
+    pub(crate) fn end_of_unflushed_acks(&self) -> Option<Offset> {
+        let end = self.unawaited_end.min(self.watermarks.ackable_offset());
+        let is_sole_leader = self.is_online() && self.is_leader() && !self.has_followers();
+        (is_sole_leader && end > self.committable_offset()).then_some(end)
+    }
+
+    /// Returns whether an append must be flushed before it is committed (ADR 0043).
+    pub(super) fn requires_flush(&self, append: &InFlight) -> bool {
+        match self.config.log.flush_scope {
+            FlushScope::Nothing => false,
+            FlushScope::Essential => append.has_transaction || self.is_copying(),
+            FlushScope::Everything => true,
+        }
+    }
+
+    /// Returns whether this replica copies records of any age, and may then stand in for a replica that has them on
+    /// its disk.
+    fn is_copying(&self) -> bool {
+        !self.role.is_in_sync() || self.role.adding().contains(&self.role.node())
+    }
+
+    /// Applies new flush settings to the records that are already written, which no later append may follow.
+    pub(crate) fn on_flush_settings_changed(&mut self, now: Now, effects: &mut Effects) {
+        if !self.is_online() {
+            return;
+        }
+
+        let config = &self.config.log;
+        if config.flush_scope == FlushScope::Everything || self.flusher.delays_ack(self.log_end_offset(), config) {
+            self.flusher.require(self.log_end_offset());
+        }
+
+        if !self.is_truncating() {
+            self.flush_if_due(now, effects);
+        }
     }
 
     /// Returns the limit of the high watermark. On a leader, it is the lowest log end offset among the ISR members and
@@ -82,7 +131,10 @@ impl Replica {
         if self.is_truncating() {
             return Advance::default();
         }
-        let Some(visible_bytes) = self.watermarks.commit(self.replicated_end(now)) else { return Advance::default() };
+        let limit = self.replicated_end(now).min(self.committable_offset());
+        let Some(visible_bytes) = self.watermarks.commit(limit) else { return Advance::default() };
+
+        self.check_backlog(now.mono);
 
         let to = self.high_watermark();
         let part = self.name.clone();
@@ -202,7 +254,8 @@ impl Replica {
 
     /// Starts a flush if an append is waiting for one. Otherwise sets the `flush.ms` deadline for unflushed records.
     pub(super) fn flush_if_due(&mut self, now: Now, effects: &mut Effects) {
-        if self.flusher.is_ready() && self.watermarks.awaits_flush(self.flusher.flushed_offset()) {
+        let is_awaited = || self.flusher.is_behind() || self.watermarks.awaits_flush(self.flusher.flushed_offset());
+        if self.flusher.is_ready() && is_awaited() {
             self.flush(effects);
         } else {
             self.flusher.schedule(self.log_end_offset(), &self.config.log, now.mono);

@@ -65,6 +65,7 @@ impl Replica {
             end,
             size_bytes: batches.iter().map(|batch| batch.summary.size_bytes).sum(),
             producer_id: None,
+            has_transaction: batches.iter().any(|batch| batch.summary.is_transactional),
             is_fetched: false,
             cause: waiter.cause(),
         });

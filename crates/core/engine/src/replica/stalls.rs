@@ -44,17 +44,17 @@ impl Replica {
             return None;
         }
 
-        let ackable_offset = self.watermarks.ackable_offset();
+        let committable_offset = self.committable_offset();
         let pending = if self.is_opening() {
             Some(PendingJob::Open)
         } else if self.is_truncating() {
             Some(PendingJob::Truncation)
-        } else if ackable_offset < self.next_offset() && !self.is_reopening() {
+        } else if committable_offset < self.next_offset() && !self.is_reopening() {
             Some(PendingJob::Write)
         } else {
             None
         };
-        Some(DiskProgress { log_dir: self.log_dir?, pending, position: ackable_offset.get() })
+        Some(DiskProgress { log_dir: self.log_dir?, pending, position: committable_offset.get() })
     }
 
     /// Returns the followers' progress, or `None` unless this replica is an online leader.

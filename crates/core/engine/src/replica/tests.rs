@@ -48,6 +48,7 @@ fn hosted(leader: Option<NodeId>, leader_epoch: i32, partition_epoch: i32) -> Ho
         isr: vec![ME],
         adding: vec![],
         has_eligible_replicas: false,
+        losses: Default::default(),
     }
 }
 
@@ -102,6 +103,7 @@ impl Harness {
             is_restoring: false,
             min_insync_replicas,
             unclean_leader_election_enable: false,
+            accepts_dead_letters: false,
             max_decompressed_message_bytes: 1 << 30,
             key_schema: None,
             value_schema: None,
@@ -147,10 +149,14 @@ impl Harness {
     }
 
     fn appended(&mut self, base: i64, end: i64) -> Advance {
+        self.appended_bytes(base, end, 100)
+    }
+
+    fn appended_bytes(&mut self, base: i64, end: i64, size_bytes: u64) -> Advance {
         let report = AppendReport {
             base_offset: Offset::new(base),
             log_end_offset: Offset::new(end),
-            size_bytes: 100,
+            size_bytes,
             segment_base: Offset::ZERO,
             rolled: false,
         };

@@ -23,6 +23,7 @@ use ottla_protocol::messages::{
 use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
 pub use self::issued::IssuedIds;
+pub use self::offsets::limit_to_losses;
 pub use self::share_groups::ShareGroups;
 use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults};

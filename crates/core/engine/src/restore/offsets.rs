@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
+use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
@@ -60,16 +61,21 @@ impl Source {
     fn limit_commit(&self, key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<Bytes> {
         let Ok(Some(mut record)) = GroupRecord::from_key_value(key, value) else { return None };
 
-        let end_of = |name: &str, id: TopicId, partition| {
+        let end_of = |name: &str, id: TopicId, partition, known: KnownLoss| {
             let Some(topic) = self.image.topics.by_name(name) else { return 0 };
             // A commit without a topic id applies to whichever topic has the name.
             let is_same_topic = id == Uuid::ZERO || id == topic.id;
-            if is_same_topic { end_offset(logs, topic.id, partition) } else { 0 }
+            if is_same_topic {
+                limit_to_losses(topic, partition, end_offset(logs, topic.id, partition), known)
+            } else {
+                0
+            }
         };
 
         match &mut record {
             GroupRecord::OffsetCommit(key, Some(value)) => {
-                let end = end_of(&key.topic, value.topic_id, key.partition);
+                let end =
+                    end_of(&key.topic, value.topic_id, key.partition, KnownLoss::read(&value.unknown_tagged_fields));
                 if value.offset <= end {
                     return None;
                 }
@@ -78,7 +84,7 @@ impl Source {
                 value.leader_epoch = -1;
             }
             GroupRecord::LegacyOffsetCommit(key, Some(value)) => {
-                value.offset = value.offset.min(end_of(&key.topic, Uuid::ZERO, key.partition));
+                value.offset = value.offset.min(end_of(&key.topic, Uuid::ZERO, key.partition, KnownLoss::default()));
             }
             _ => return None,
         }
@@ -114,6 +120,13 @@ fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<By
 
     let (_, limited) = record.to_key_value().ok()?;
     limited
+}
+
+/// Lowers `offset` to the losses of a partition since a group stored it. A restored partition has no record of them.
+#[must_use]
+pub fn limit_to_losses(topic: &Topic, partition: i32, offset: i64, known: KnownLoss) -> i64 {
+    let limit = topic.partition(PartitionId::new(partition)).and_then(|partition| partition.losses.limit(known));
+    limit.map_or(offset, |limit| offset.min(limit.get()))
 }
 
 /// A partition that is newer than the metadata in the backup counts as empty.

@@ -6,6 +6,7 @@ pub(crate) mod clients;
 pub(crate) mod disks;
 pub(crate) mod groups;
 pub(crate) mod limits;
+pub(crate) mod losses;
 pub(crate) mod mirrors;
 pub(crate) mod names;
 pub(crate) mod nodes;

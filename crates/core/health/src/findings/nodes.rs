@@ -182,10 +182,10 @@ pub(crate) struct DifferentSettings {
 impl Finding for DifferentSettings {
     const TITLE: &str = "Settings differ";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "The brokers differ in retention, cleanup, the timestamp type, the batch size limit, unclean \
-        elections or the authorizer. One of them can then delete records that the others would keep, or reject what \
-        they accept. It is only a notice, because a rolling restart waits for a healthy cluster between its steps. \
-        The check needs DESCRIBE_CONFIGS on the cluster.";
+    const DOCS: &str = "The brokers differ in retention, cleanup, flushes, the timestamp type, the batch size limit, \
+        unclean elections or the authorizer. One of them can then delete records that the others would keep, or reject \
+        what they accept. It is only a notice, because a rolling restart waits for a healthy cluster between its \
+        steps. The check needs DESCRIBE_CONFIGS on the cluster.";
 
     fn subjects(&self) -> Vec<Subject> {
         vec![Subject::Cluster]

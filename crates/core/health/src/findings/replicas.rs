@@ -105,38 +105,6 @@ impl Finding for DamagedRecords {
     }
 }
 
-pub(crate) struct LostRecords {
-    pub(crate) replica: Replica,
-    pub(crate) offsets: Range<Offset>,
-}
-
-impl Finding for LostRecords {
-    const TITLE: &str = "Records lost";
-    const SEVERITY: Severity = Severity::Failing;
-    const DOCS: &str = "Flushed records were missing from the end of the log of a replica that then became leader. \
-        New records get their offsets, so a group that had read the lost ones skips as many new ones.";
-
-    fn subjects(&self) -> Vec<Subject> {
-        vec![self.replica.subject()]
-    }
-
-    fn sentence(&self) -> String {
-        format!(
-            "{} of {} were lost from the end of the log, and are in use again.",
-            name_offsets(&self.offsets),
-            self.replica
-        )
-    }
-
-    fn remedy(&self) -> Remedy {
-        Remedy::advise(format!(
-            "Move each group that had read these records back to offset {}, and have the producers send them \
-             again. Then restart broker {} to clear this report.",
-            self.offsets.start, self.replica.node
-        ))
-    }
-}
-
 pub(crate) struct OfflineReplicas {
     pub(crate) replica: Replica,
     pub(crate) reason: Arc<str>,

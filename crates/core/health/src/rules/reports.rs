@@ -8,7 +8,7 @@ use ottla_protocol::extension::mirror::MirrorStatus;
 use ottla_protocol::extension::problem::{
     BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
-use ottla_protocol::ids::{NodeId, PartitionName};
+use ottla_protocol::ids::{NodeId, PartitionName, Timestamp};
 
 use crate::findings::backup::{
     BackupOverdue, IncompleteDeletedTopics, RemoteStorageFailing, RemoteStorageReadOnly, TieringFailing,
@@ -16,13 +16,13 @@ use crate::findings::backup::{
 };
 use crate::findings::disks::{FullDisks, StrayLogs};
 use crate::findings::limits::{ConnectionLimits, ExpiringCertificates, MemoryBudgets};
+use crate::findings::losses::LostRecords;
 use crate::findings::mirrors::{FailingMirrors, Mirror, RunningMirrors, StoppedMirrors};
 use crate::findings::names::Replica;
 use crate::findings::nodes::UnknownProblems;
 use crate::findings::quorum::{DamagedMetadata, RecoveringVoters};
 use crate::findings::replicas::{
-    DamagedRecords, FailedCoordinators, LostRecords, OfflineReplicas, UncleanableLogs, UnrepairableRecords,
-    WithdrawnReplicas,
+    DamagedRecords, FailedCoordinators, OfflineReplicas, UncleanableLogs, UnrepairableRecords, WithdrawnReplicas,
 };
 use crate::findings::share::{DeadLettersFailing, LostShareState};
 use crate::findings::stalls::{BrokenLinks, HungDisks, SlowBrokers, StalledFollowers, UnreachableBrokers};
@@ -36,12 +36,30 @@ pub fn of_reports(snapshot: &Snapshot) -> Vec<Problem> {
     let reports = Reports::new(snapshot);
     let mut problems =
         Vec::from_iter(snapshot.reports.iter().filter_map(|(node, report)| reports.judge(*node, report)));
+    problems.extend(of_losses(snapshot));
 
     for (node, error) in &snapshot.missing_reports {
         problems
             .push(Problem::new(UnknownProblems { node: *node, reason: format!("its report is missing ({error})") }));
     }
     problems
+}
+
+/// Returns one problem for each topic and cause, because a crash affects many partitions alike.
+fn of_losses(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
+    let mut by_topic = BTreeMap::<_, Vec<_>>::new();
+    let mut latest = Timestamp::default();
+    for (_, report) in &snapshot.reports {
+        if let NodeProblem::RecordsLost { name, loss } = report {
+            by_topic.entry((name.topic.clone(), loss.cause)).or_default().push((partition(name), *loss));
+            latest = latest.max(loss.detected_at);
+        }
+    }
+
+    by_topic.into_iter().map(move |((topic, cause), mut losses)| {
+        losses.sort_by_key(|(partition, loss)| (partition.clone(), loss.leader_epoch));
+        Problem::new(LostRecords { topic, cause, losses, latest })
+    })
 }
 
 /// A snapshot, with an index of the partitions that a report is judged with.
@@ -61,6 +79,8 @@ impl<'a> Reports<'a> {
         Some(match report.clone() {
             // The rules for nodes compare these with the quorum.
             NodeProblem::NoController | NodeProblem::Leaderless(_) => return None,
+            // `of_losses` combines these.
+            NodeProblem::RecordsLost { .. } => return None,
             NodeProblem::VoterRecovering => Problem::new(RecoveringVoters { node }),
             NodeProblem::MetadataDamaged => Problem::new(DamagedMetadata { node }),
             NodeProblem::Stall(stall) => self.judge_stall(node, stall),
@@ -151,7 +171,6 @@ impl<'a> Reports<'a> {
         let stopped = self.stopped_peers(&replica);
 
         match outlook {
-            Outlook::Lost => Problem::new(LostRecords { replica, offsets }),
             // Never advise giving up records that may still exist.
             Outlook::Unrepairable if stopped.is_empty() => {
                 Problem::new(UnrepairableRecords { replica, offsets, log_dir })

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use ottla_client_core::TopicPartition;
+use ottla_protocol::extension::loss::{Loss, LossCause};
 use ottla_protocol::extension::problem::{
     Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
 use ottla_protocol::extension::quorum::MemberStatus;
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, PartitionName};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, Timestamp};
 
 use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};
 use crate::{Health, Kind, Problem, Severity, Status, Subject, rules};
@@ -374,6 +375,24 @@ fn the_hung_disk_of_a_voter_is_named_once() {
     assert_eq!((dedicated.kinds(), dedicated.health().status), (vec![Kind::HungDisks], Status::Degraded));
 }
 
+/// Returns a loss in a partition of `orders`, which was detected at the time `offset`.
+fn loss(partition: i32, offset: i64, cause: LossCause) -> NodeProblem {
+    let name = PartitionName { partition: PartitionId::new(partition), ..orders_0() };
+    let detected_at = Timestamp::new(offset);
+    let loss = Loss { leader_epoch: LeaderEpoch::new(2), offset: Offset::new(offset), cause, detected_at };
+    NodeProblem::RecordsLost { name, loss }
+}
+
+#[test]
+fn the_losses_of_a_topic_are_one_problem_that_one_command_clears() {
+    let health =
+        orders().report(1, loss(1, 9, LossCause::Unflushed)).report(2, loss(0, 7, LossCause::Unflushed)).health();
+
+    let [problem] = &health.problems[..] else { panic!("{:?}", health.problems) };
+    assert!(problem.sentence.ends_with("orders-0 from offset 7, orders-1 from offset 9."), "{}", problem.sentence);
+    assert_eq!(commands(problem), ["ottla config set ottla.losses.acknowledged.ms=9 --cluster"]);
+}
+
 #[test]
 fn a_reported_problem_is_failing_only_if_it_affects_clients() {
     let failing = [
@@ -383,7 +402,7 @@ fn a_reported_problem_is_failing_only_if_it_affects_clients() {
         NodeProblem::ReplicaOffline(replica_problem(true)),
         damage(Outlook::Repairing, true),
         damage(Outlook::Unrepairable, false),
-        damage(Outlook::Lost, false),
+        loss(0, 7, LossCause::MissingRecords(Offset::new(10))),
         stall(StallKind::HungLogDir, true),
         stall(StallKind::Unreachable, true),
     ];
@@ -399,6 +418,8 @@ fn a_reported_problem_is_failing_only_if_it_affects_clients() {
         NodeProblem::BackupOverdue(backup_problem("no store", None)),
         NodeProblem::DeletedTopicIncomplete(backup_problem("orders", None)),
         NodeProblem::Unknown { kind: "new".into() },
+        loss(0, 7, LossCause::Unflushed),
+        loss(0, 7, LossCause::UncleanElection),
         damage(Outlook::Repairing, false),
         stall(StallKind::HungLogDir, false),
         stall(StallKind::Unreachable, false),

@@ -136,6 +136,11 @@ pub(super) const MIN_ISR: Cost = Durability(risk(
 pub(super) const FLUSH: Cost =
     Durability(risk(Raised, "Records will be flushed later, so a power failure can lose more acknowledged records."));
 
+pub(super) const FLUSH_BEFORE_ACK: Cost = Durability(risk(
+    Disabled,
+    "Records will be acknowledged before they are on disk, so a power loss can take the last half minute of them.",
+));
+
 pub(super) const TIMESTAMP_TYPE: Cost = Durability(risk(
     Changed,
     "With LogAppendTime, new records lose their producer's timestamp. With CreateTime, retention goes by that \

@@ -8,6 +8,7 @@ pub mod balancer;
 pub mod clients;
 pub mod event;
 pub mod hidden;
+pub mod loss;
 pub mod mirror;
 pub mod problem;
 pub mod quorum;

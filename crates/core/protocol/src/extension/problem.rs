@@ -6,6 +6,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::loss::Loss;
 use super::mirror::MirrorStatus;
 use super::quorum::MemberStatus;
 use crate::ids::{NodeId, Offset, PartitionName, Timestamp};
@@ -43,6 +44,13 @@ pub enum NodeProblem {
     ReplicaWithdrawn(ReplicaProblem),
     /// The replica cannot serve these records (ADR 0019).
     Damage(DamageProblem),
+    /// The node leads a partition that may have lost records, and no operator has acknowledged that (ADR 0044).
+    RecordsLost {
+        /// The partition.
+        name: PartitionName,
+        /// Where, when and why.
+        loss: Loss,
+    },
     /// Compaction has found records in this replica that it cannot read, and no longer cleans it.
     LogUncleanable(PartitionName),
     /// The node leads this first partition of a topic that is hidden until its restore is complete (ADR 0028).
@@ -149,8 +157,6 @@ pub enum Outlook {
     Repairing,
     /// No running replica has an intact copy.
     Unrepairable,
-    /// The records were missing from the end of the log, and their offsets are in use again.
-    Lost,
 }
 
 /// A replica that has a problem.
@@ -246,7 +252,7 @@ impl NodeProblem {
             | Self::ReplicaWithdrawn(replica)
             | Self::Tiering(replica) => Some(&replica.name),
             Self::Damage(damage) => Some(&damage.name),
-            Self::LogUncleanable(name) | Self::RestoreUnfinished(name) => Some(name),
+            Self::LogUncleanable(name) | Self::RestoreUnfinished(name) | Self::RecordsLost { name, .. } => Some(name),
             Self::Mirror(mirror) => Some(&mirror.state),
             Self::DeadLettersFailing(share) | Self::ShareStateMissing(share) => Some(&share.name),
             Self::MemoryBudget(budget) => budget.top_partition.as_ref(),

@@ -96,6 +96,8 @@ tags! {
     /// Makes the withdrawal of a replica conditional. It holds the number of live in-sync replicas that must remain, as
     /// an `int32` (ADR 0032).
     MIN_REMAINING_ISR_TAG = 20_301 in assign_replicas_to_dirs_request::PartitionData;
+    /// From a new leader whose log may lack committed records: the JSON of that `Loss` (ADR 0044).
+    LOSS_REPORT_TAG = 20_300 in alter_partition_request::PartitionData;
     /// From a topic restore: the first leader epoch of the partitions, as an `int32` (ADR 0028).
     FIRST_EPOCH_TAG = 20_400 in create_topics_request::CreatableTopic;
     /// From a topic restore or a mirror: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
@@ -108,6 +110,11 @@ tags! {
     /// In `__consumer_offsets`: the topics that the committer also consumes, but in which the group has no offset, as
     /// names with commas between them (ADR 0012).
     UNCOMMITTED_TOPICS_TAG = 20_300 in OffsetCommitValue;
+    /// In `__consumer_offsets` and `__share_group_state`: the leader epoch of the partition's latest loss when the
+    /// position was stored, as an `int32`. Only later losses limit the position (ADR 0044).
+    KNOWN_LOSS_TAG = 20_301 in OffsetCommitValue, ShareSnapshotValue;
+    /// In the metadata log: the JSON of the partition's losses, as `reported` and `pending` (ADR 0044).
+    LOSSES_TAG = 20_300 in PartitionRecord, PartitionChangeRecord;
     /// In `__transaction_state`: the ids of the transaction's topics, of 16 bytes each.
     TOPIC_IDS_TAG = 20_300 in TransactionLogValue;
     /// In `__remote_log_metadata`: an end offset of the metadata log at which the segment's topic existed, as an

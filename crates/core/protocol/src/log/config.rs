@@ -11,6 +11,18 @@ pub struct CleanupPolicy {
     pub compact: bool,
 }
 
+/// The records that every in-sync replica flushes before they are committed (ADR 0043). `flush.messages` and `flush.ms`
+/// add flushes to any scope.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FlushScope {
+    /// None, as in Apache Kafka. For a node whose data need not survive a power loss.
+    Nothing,
+    /// Those whose loss would take more than recent records: transactions, and the copy of another replica.
+    Essential,
+    /// All of them.
+    Everything,
+}
+
 /// The configs of a log whose closed segments are uploaded to remote storage (KIP-405, KIP-1241). `None` means no
 /// limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -42,6 +54,8 @@ pub struct LogConfig {
     pub flush_messages: Option<u64>,
     /// `flush.ms`.
     pub flush_ms: Option<i64>,
+    /// What `ottla.flush.before.ack` means for this log.
+    pub flush_scope: FlushScope,
     /// `index.interval.bytes`.
     pub index_interval_bytes: u32,
     /// `max.compaction.lag.ms`.
@@ -76,6 +90,14 @@ pub struct LogConfig {
     pub tiering: Option<Tiering>,
 }
 
+impl LogConfig {
+    /// Returns whether appends are usually flushed soon, so that it pays to share their flushes among logs.
+    #[must_use]
+    pub fn is_flushed_often(&self) -> bool {
+        self.flush_scope == FlushScope::Everything || self.flush_messages.is_some() || self.flush_ms.is_some()
+    }
+}
+
 impl Default for LogConfig {
     /// Kafka 4.4's defaults.
     fn default() -> Self {
@@ -86,6 +108,7 @@ impl Default for LogConfig {
             file_delete_delay_ms: 60_000,
             flush_messages: None,
             flush_ms: None,
+            flush_scope: FlushScope::Nothing,
             index_interval_bytes: 4096,
             max_compaction_lag_ms: None,
             max_message_bytes: 1_048_588,

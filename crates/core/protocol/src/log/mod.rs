@@ -19,7 +19,7 @@ mod startup_scan;
 mod strays;
 mod tiering;
 
-pub use config::{CleanupPolicy, LogConfig, Tiering};
+pub use config::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 pub use damage::{DamagedRange, LogDamage, LogRepair, LogScrub, ScrubReport};
 pub use deleted::{DeletedLog, DeletedPartition, DeletedTopic};
 pub use derived::{DerivedState, DerivedStateWriter};

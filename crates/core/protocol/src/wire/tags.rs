@@ -28,6 +28,12 @@ impl UnknownTags {
         self.0.iter().flat_map(|fields| fields.iter().map(|(tag, data)| (*tag, data)))
     }
 
+    /// Returns the data of a field.
+    #[must_use]
+    pub fn get(&self, tag: u32) -> Option<&Bytes> {
+        self.iter().find(|(number, _)| *number == tag).map(|(_, data)| data)
+    }
+
     /// Whether there are no fields.
     #[must_use]
     pub const fn is_empty(&self) -> bool {

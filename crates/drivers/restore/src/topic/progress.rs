@@ -3,6 +3,8 @@
 use bytes::Bytes;
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
+use ottla_engine::restore::limit_to_losses;
+use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches};
@@ -129,7 +131,10 @@ impl<'a> Replay<'a> {
             GroupRecord::OffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
                 let has_topic_id = value.as_ref().is_some_and(|it| !it.topic_id.is_zero());
-                let commit = value.and_then(|it| commit(it.offset, it.metadata));
+                let commit = value.and_then(|value| {
+                    let known = KnownLoss::read(&value.unknown_tagged_fields);
+                    commit(limit_to_losses(self.topic, key.partition, value.offset, known), value.metadata)
+                });
                 Some(Change { key: (key.group, key.partition), commit, has_topic_id })
             }
             GroupRecord::LegacyOffsetCommit(key, value) if key.topic == *self.topic.name => {

@@ -43,6 +43,7 @@ pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
     let mut warnings = [sources.duplicate_warnings(), &describe(&check_properties(&properties).warnings)].concat();
 
     let mut node = NodeConfig::from_properties(properties.clone()).map_err(|errors| describe(&errors))?;
+    node.is_temporary = sources.is_temporary;
     if !sources.tls_errors.is_empty() && node.listeners.iter().any(|listener| listener.protocol.uses_tls()) {
         return Err(sources.tls_errors.clone());
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ottla_protocol::config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::properties::{self, SyntaxError};
 
 /// Where a value was set.
@@ -81,6 +82,8 @@ pub struct Sources {
     pub(super) system_properties: Secrets,
     /// The variables of Bitnami's image that name no property. `None` if the environment is not meant for that image.
     pub(super) bitnami: Option<Secrets>,
+    /// See [`NodeConfig::is_temporary`](super::NodeConfig::is_temporary).
+    pub(super) is_temporary: bool,
 }
 
 /// Names and values. `Debug` omits the values.
@@ -94,6 +97,14 @@ impl fmt::Debug for Secrets {
 }
 
 impl Sources {
+    /// Marks the node as one whose data is removed when it stops. It does not flush, unless a source says so.
+    pub fn mark_temporary(&mut self) {
+        self.is_temporary = true;
+        if self.get(FLUSH_BEFORE_ACK).is_none() {
+            self.put(FLUSH_BEFORE_ACK, "false", Origin::Flag("the default of a temporary node"));
+        }
+    }
+
     /// Loads a properties file. Call this first, because later sources override earlier ones.
     ///
     /// # Errors

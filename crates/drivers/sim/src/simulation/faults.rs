@@ -35,6 +35,7 @@ impl Simulation {
             && !self.maybe_stall_disk(at)
             && !self.maybe_isolate(at)
             && !self.maybe_lose_power(at)
+            && !self.maybe_black_out()
         {
             self.inject_machine_fault(at);
         }
@@ -107,6 +108,24 @@ impl Simulation {
 
             let pause = self.faults.between(CLOSED_WITHIN_US, 2_500_000);
             self.queue.push(self.now + pause, ScheduledEvent::Boot { machine });
+        }
+
+        true
+    }
+
+    /// May cut the power of all machines, or of a random set of them, in the same instant. Returns whether a fault was
+    /// injected.
+    fn maybe_black_out(&mut self) -> bool {
+        if self.plan.crash == CrashKind::Process || !self.plan.is_cluster() || !self.faults.chance(1, 3) {
+            return false;
+        }
+
+        let is_total = self.faults.chance(1, 2);
+        for at in 0..self.machines.len() {
+            if self.machines[at].is_running() && (is_total || self.faults.chance(1, 2)) {
+                let downtime_us = self.faults.between(CLOSED_WITHIN_US, 2_500_000);
+                self.crash_for(at, downtime_us);
+            }
         }
 
         true

@@ -13,10 +13,12 @@ use crate::random::Random;
 pub enum Feature {
     /// Nodes crash, and shut down gracefully.
     Crashes,
-    /// Every crash is a power loss, and all topics are flushed.
+    /// Every crash is a power loss, and some strike several machines at once.
     PowerLosses,
     /// Disks report success for fsyncs without persisting the data.
     DroppedFsyncs,
+    /// `ottla.flush.before.ack` is off.
+    NoFlushes,
     /// One machine loses power, although no topic is flushed.
     UnflushedLosses,
     /// One kind of disk operation fails until the node restarts.
@@ -109,7 +111,8 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::Crashes, 85),
     (Feature::PowerLosses, 55),
     (Feature::DroppedFsyncs, 40),
-    (Feature::UnflushedLosses, 75),
+    (Feature::NoFlushes, 60),
+    (Feature::UnflushedLosses, 85),
     (Feature::IoErrors, 30),
     (Feature::FullDisks, 30),
     (Feature::DiskStalls, 35),
@@ -155,7 +158,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
 
 /// The features that are never combined.
 const CONFLICTS: &[(Feature, Feature)] = &[
-    (Feature::PowerLosses, Feature::UnflushedLosses),
+    (Feature::PowerLosses, Feature::NoFlushes),
     // As in Apache Kafka, a transaction hangs if its marker is lost, or goes to a deleted topic of the same name.
     (Feature::DroppedFsyncs, Feature::Transactions),
     (Feature::RecreatedTopics, Feature::Transactions),
@@ -184,7 +187,8 @@ impl Feature {
     /// Returns the feature that this one builds on, if any.
     const fn prerequisite(self, replicas: Option<i16>) -> Option<Self> {
         match self {
-            Self::PowerLosses | Self::UnflushedLosses => Some(Self::Crashes),
+            Self::PowerLosses | Self::NoFlushes => Some(Self::Crashes),
+            Self::UnflushedLosses => Some(Self::NoFlushes),
             Self::DroppedFsyncs => Some(Self::PowerLosses),
             Self::VoterChanges => Some(Self::SeveralControllers),
             Self::Reassignments | Self::SelfHealing | Self::Removals if matches!(replicas, Some(3..)) => {

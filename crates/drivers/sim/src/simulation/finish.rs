@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::LogId;
+use ottla_storage::CrashKind;
 
 use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};
 use crate::client::{Topic, value};
@@ -18,7 +19,7 @@ impl Simulation {
         self.history.dead_letters = self.read_dead_letters();
         // Restore completion order, because some operations are recorded after their completion time.
         self.history.operations.sort_by_key(|op| op.completed);
-        if self.plan.replication_factor() > 1 {
+        if self.plan.replication_factor() > 1 || self.plan.crash != CrashKind::Process {
             self.history.discard_leader_only_acks();
         }
         self.history.resolve_topic_ids();

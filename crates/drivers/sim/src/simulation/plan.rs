@@ -62,6 +62,8 @@ pub struct Plan {
     pub has_crashes: bool,
     /// The kind of crash, which determines what data survives.
     pub crash: CrashKind,
+    /// `ottla.flush.before.ack` of all nodes.
+    pub flushes_before_ack: bool,
     /// Whether a machine sometimes loses power while its topics have unflushed data. The other machines either keep
     /// running or all crash too. After such a power loss, acknowledged records survive only through replication.
     pub loses_unflushed: bool,
@@ -167,6 +169,7 @@ impl Plan {
             topics: Vec::new(),
             has_crashes: false,
             crash: CrashKind::Process,
+            flushes_before_ack: true,
             loses_unflushed: false,
             has_elr: true,
             swaps_disks: false,
@@ -227,6 +230,8 @@ impl Plan {
             has_dedicated_controllers: true,
             journal: JournalConfig { areas: 0, ..journal_of(0) },
             is_manual: true,
+            // The explorer teaches Apache Kafka.
+            flushes_before_ack: false,
             ..Self::plain(0)
         }
     }

@@ -122,6 +122,7 @@ impl Plan {
             fault_every_us: random.between(500_000, 6_000_000) * 2 / (self.machines as u64 + 1),
             has_crashes: has(Feature::Crashes),
             crash: if has(Feature::PowerLosses) { power_loss } else { CrashKind::Process },
+            flushes_before_ack: !has(Feature::NoFlushes),
             loses_unflushed: has(Feature::UnflushedLosses),
             drops_fsyncs: has(Feature::DroppedFsyncs),
             has_disk_errors: has(Feature::IoErrors),
@@ -180,10 +181,7 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
 
 fn random_topic(number: u64, features: &Features, random: &mut Random) -> PlannedTopic {
     let mut configs = vec![("segment.ms", random.between(300, 6_000).to_string())];
-    if features.has(Feature::PowerLosses) {
-        // Otherwise no acknowledged record is guaranteed to survive.
-        configs.push(("flush.messages", "1".to_owned()));
-    } else if random.chance(1, 4) {
+    if random.chance(1, 4) {
         configs.push(("flush.messages", random.between(1, 50).to_string()));
     } else if random.chance(1, 4) {
         configs.push(("flush.ms", random.between(1, 2_000).to_string()));

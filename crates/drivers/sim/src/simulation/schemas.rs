@@ -29,7 +29,7 @@ pub(super) struct Schemas {
 
 /// Returns the topic whose records are validated.
 pub(super) fn validated_topic(replication_factor: i16) -> PlannedTopic {
-    let configs = [("confluent.value.schema.validation", "true"), ("flush.messages", "1")];
+    let configs = [("confluent.value.schema.validation", "true")];
     let configs = configs.map(|(name, value)| (name, value.to_owned())).into();
     PlannedTopic { name: TOPIC.into(), partitions: 1, replication_factor, configs }
 }

@@ -1,9 +1,8 @@
 //! The setup phase, which creates the topics before clients and faults start.
 //!
 //! 1. FindCoordinator makes the node create `__consumer_offsets`, and the other internal topics that the plan needs.
-//! 2. IncrementalAlterConfigs makes those topics compact frequently. It also sets `flush.messages=1` if crashes are
-//!    power failures, and `min.insync.replicas=2` if the first planned topic sets it. The same request configures the
-//!    share group.
+//! 2. IncrementalAlterConfigs makes those topics compact frequently. It also sets `min.insync.replicas=2` if the first
+//!    planned topic sets it. The same request configures the share group.
 //! 3. The requests that the plan calls for disable ELR, and create ACLs and quotas.
 //! 4. CreateTopics creates the planned topics.
 
@@ -16,7 +15,6 @@ use ottla_protocol::messages::{
     CreateTopicsRequest, CreateTopicsResponse, FindCoordinatorRequest, IncrementalAlterConfigsRequest, RequestBody,
     ResponseBody, UpdateFeaturesRequest,
 };
-use ottla_storage::CrashKind;
 
 use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas, share_group};
 use crate::checkers::Anomaly;
@@ -92,10 +90,6 @@ impl Simulation {
 
     fn configure_internal_topics(&mut self) {
         let mut settings = vec![("segment.ms", "3000"), ("min.cleanable.dirty.ratio", "0.3")];
-        if matches!(self.plan.crash, CrashKind::Power { .. }) {
-            settings.push(("flush.messages", "1"));
-        }
-
         let is_strict = |topic: &PlannedTopic| topic.setting("min.insync.replicas").is_some();
         if self.plan.topics.first().is_some_and(is_strict) {
             settings.push(("min.insync.replicas", "2"));

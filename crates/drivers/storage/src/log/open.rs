@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DerivedStateWriter, LogConfig, LogId, StorageError};
+use ottla_protocol::log::{DerivedStateWriter, FlushScope, LogConfig, LogId, StorageError};
 use parking_lot::{Mutex, RwLock};
 
 use super::append::create_segment;
@@ -95,6 +95,12 @@ impl Log {
             log.init_bounds(listing.bounds.take(), recovered.all_epochs)?;
             log.restore_epoch_before_start();
             log.restore_damage(&listing)?;
+        }
+
+        // After the crash of only the process, the page cache has records that were not flushed yet. The replica treats
+        // whatever it finds in the log as fit to be committed.
+        if log.config().flush_scope != FlushScope::Nothing {
+            log.flush(log.offsets().end)?;
         }
 
         Ok(OpenedLog {

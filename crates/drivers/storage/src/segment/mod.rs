@@ -267,7 +267,7 @@ impl Segment {
             bufs.push(IoSlice::new(batch.bytes.get(ASSIGNED_BYTES..).unwrap_or_default()));
         }
 
-        let written = if config.flush_messages.is_some() || config.flush_ms.is_some() {
+        let written = if config.is_flushed_often() {
             file.append_before_flush(state.size_bytes, &bufs)
         } else {
             file.write_at(state.size_bytes, &bufs)

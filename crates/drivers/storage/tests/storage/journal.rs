@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogRead, StorageErrorKind, Verification};
+use ottla_protocol::log::{FlushScope, LogConfig, LogId, LogRead, StorageErrorKind, Verification};
 use ottla_protocol::records::Records;
+use ottla_storage::damage::Found;
+use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, JournalConfig, MemDisk, Operation};
 
 use crate::support::*;
@@ -383,4 +385,76 @@ fn draining_never_ends_inside_both_a_batch_and_a_sector() {
         assert!(batch_ends.contains(&len) || len.is_multiple_of(512), "the file ends at byte {len}");
     }
     assert!(partial_batches > 0);
+}
+
+/// Returns the disk of a node that has lost power with 20 flushed batches, most of which only its journal had.
+fn after_power_loss(seed: u64) -> MemDisk {
+    let disk = MemDisk::new(seed);
+    let node = Harness::on(&disk).start_with(JournalConfig { areas: 3, area_bytes: 1 << 20, block_bytes: 256 << 10 });
+    open(&node, large_segments());
+    for n in 0..20 {
+        append(&node, vec![large(n, 30_000)]).unwrap();
+    }
+
+    node.flush(LOG, at(20)).unwrap();
+    disk.crash(CrashKind::Power { reorders_dir_entries: true })
+}
+
+#[test]
+fn a_stopped_log_is_read_with_the_records_in_its_journal() {
+    for seed in 0..20 {
+        let disk = after_power_loss(seed);
+        let used_before = used(&disk);
+        let logs = StoppedLogs::open(&disk, Path::new("/data/d0"), OpenOptions::default()).unwrap();
+
+        let mut found_bases = Vec::new();
+        for segment in &logs.segments {
+            let mut read = segment.reader(&disk);
+            for found in segment.scan(&disk).unwrap() {
+                let Found::Batch(batch) = found else { panic!("seed {seed}: {found:?}") };
+                found_bases.extend(bases(&read(&batch).unwrap()));
+            }
+        }
+        assert_eq!((found_bases, used(&disk)), (Vec::from_iter(0..20), used_before), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_directory_that_stops_apache_kafka_lasts_as_long_as_the_journal() {
+    let has_guard = |harness: &Harness| {
+        let entries = harness.disk.list(Path::new("/data/d0")).unwrap();
+        entries.iter().any(|entry| entry.is_dir && entry.name.starts_with(JOURNAL) && !entry.name.contains('-'))
+    };
+
+    for seed in 0..20 {
+        let harness = Harness::on(&after_power_loss(seed));
+        assert!(has_guard(&harness), "seed {seed}");
+
+        let node = harness.start_with(SMALL_JOURNAL);
+        assert!(!has_guard(&harness), "the journal has been replayed");
+
+        open(&node, large_segments());
+        append(&node, vec![large(20, 100)]).unwrap();
+        assert!(has_guard(&harness));
+        node.stop(1).unwrap();
+        assert!(!has_guard(&harness));
+    }
+}
+
+#[test]
+fn recovery_flushes_what_a_crashed_process_has_left_in_the_page_cache() {
+    for seed in 0..20 {
+        let config = || LogConfig { flush_scope: FlushScope::Essential, ..LogConfig::default() };
+        let disk = MemDisk::new(seed);
+        let node = Harness::on(&disk).start();
+        open(&node, config());
+        append(&node, vec![large(0, 30_000)]).unwrap();
+
+        let disk = disk.crash(CrashKind::Process);
+        let node = Harness::on(&disk).start();
+        assert_eq!(open(&node, config()).recovery_point, at(1));
+
+        let disk = disk.crash(CrashKind::Power { reorders_dir_entries: true });
+        assert_eq!(open(&Harness::on(&disk).start(), config()).log_end_offset, at(1), "seed {seed}");
+    }
 }

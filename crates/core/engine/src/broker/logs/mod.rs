@@ -29,6 +29,8 @@ pub(super) struct Logs {
     opening: OrdSet<LogId>,
     /// The replicas that are offline, so that listing them needs no scan.
     offline: OrdSet<LogId>,
+    /// The replicas whose partitions have had a loss, for the same reason.
+    with_losses: OrdSet<LogId>,
     /// Logs whose log directory is no longer configured. Each log is re-created as an empty log once another broker
     /// leads its partition.
     missing_log_dir: OrdSet<LogId>,
@@ -187,12 +189,23 @@ impl Logs {
         self.offline.iter().copied()
     }
 
-    /// Keeps the set of offline replicas current. Must be called when a replica may have changed.
+    pub(super) fn with_losses(&self) -> impl Iterator<Item = LogId> {
+        self.with_losses.iter().copied()
+    }
+
+    /// Keeps the sets of replicas current. Must be called when a replica may have changed.
     pub(super) fn on_replica_changed(&mut self, log: LogId, replicas: &Replicas) {
-        if replicas.get(log).is_some_and(|replica| replica.offline_reason().is_some()) {
+        let replica = replicas.get(log);
+        if replica.is_some_and(|replica| replica.offline_reason().is_some()) {
             self.offline.insert(log);
         } else {
             self.offline.remove(&log);
+        }
+
+        if replica.is_some_and(|replica| !replica.losses().is_empty()) {
+            self.with_losses.insert(log);
+        } else {
+            self.with_losses.remove(&log);
         }
     }
 }

@@ -43,15 +43,6 @@ pub(super) struct Repairs {
     queue: VecDeque<LogId>,
     attempt: Option<Attempt>,
     last_call: u64,
-    missing_ends: OrdMap<LogId, MissingEnd>,
-}
-
-/// The flushed records that were missing from the end of a log when it was opened.
-#[derive(Debug)]
-struct MissingEnd {
-    offsets: Range<Offset>,
-    /// Whether the replica has become the leader without them. Otherwise a leader may still supply them.
-    is_lost: bool,
 }
 
 /// A log with damage. Each of its ranges is being repaired, is *lacking* once no other replica has had it, and is
@@ -96,22 +87,6 @@ impl Repairs {
     /// Forgets a log that is deleted or replaced.
     pub(super) fn forget(&mut self, log: LogId) {
         self.logs.remove(&log);
-        self.missing_ends.remove(&log);
-    }
-
-    /// Records that a log was opened without its last flushed records.
-    pub(super) fn on_end_missing(&mut self, log: LogId, offsets: Range<Offset>) {
-        self.missing_ends.insert(log, MissingEnd { offsets, is_lost: false });
-    }
-
-    /// Records that a replica leads its partition, or follows a leader, which then supplies the missing records.
-    pub(super) fn on_end_decided(&mut self, log: LogId, is_leader: bool) {
-        let Some(missing) = self.missing_ends.get_mut(&log) else { return };
-        if is_leader {
-            missing.is_lost = true;
-        } else if !missing.is_lost {
-            self.missing_ends.remove(&log);
-        }
     }
 
     /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt,
@@ -120,8 +95,7 @@ impl Repairs {
         let mut problems = Vec::new();
         let mut report = |log: &LogId, offsets: &Range<Offset>, outlook| {
             let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
-            let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
-            let offsets = offsets.start.max(replica.log_start_offset())..end;
+            let offsets = offsets.start.max(replica.log_start_offset())..offsets.end.min(replica.log_end_offset());
 
             let name = replica.name.clone();
             let is_leader = replica.is_leader();
@@ -142,10 +116,6 @@ impl Repairs {
             {
                 report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
-        }
-
-        for (log, missing) in self.missing_ends.iter().filter(|(_, missing)| missing.is_lost) {
-            report(log, &missing.offsets, Outlook::Lost);
         }
 
         problems

@@ -14,7 +14,7 @@ use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::interface::effect::{Effect, SecurityChange};
 use crate::interface::event::{Cause, EventKind};
-use crate::metadata::{Change, HostedPartition, TopicConfigs};
+use crate::metadata::{Change, HostedPartition, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TopicConfigs};
 use crate::replica::{Advance, RetentionBy};
 
 impl Broker {
@@ -61,6 +61,23 @@ impl Broker {
                 let mut topics: Vec<_> = self.shared.replicas.iter().map(|replica| replica.log.topic_id).collect();
                 topics.dedup();
                 self.configure(&topics, cx);
+            }
+        }
+
+        self.configure_group_topics(cx);
+    }
+
+    /// Configures the topics with the groups' positions again, if the first topic has been hidden or the last one is
+    /// gone. Their flushes depend on that.
+    fn configure_group_topics(&mut self, cx: &mut Context<'_>) {
+        let has_hidden_topics = cx.image.configs.has_hidden_topics();
+        if core::mem::replace(&mut self.has_hidden_topics, has_hidden_topics) == has_hidden_topics {
+            return;
+        }
+
+        for name in [OFFSETS_TOPIC, SHARE_STATE_TOPIC] {
+            if let Some(topic) = cx.image.topics.by_name(name) {
+                self.configure(&[topic.id], cx);
             }
         }
     }
@@ -160,6 +177,7 @@ impl Broker {
 
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
+        self.queries.resume_deferred(log, &self.shared.replicas, cx);
         self.follow_leader(log);
         self.moves.on_replica_deleted(log, &self.shared.replicas, cx);
         self.continue_moves(cx);
@@ -244,7 +262,10 @@ impl Broker {
                 }
 
                 // A lower `min.insync.replicas` may let the high watermark advance.
-                self.maybe_advance_high_watermark(log, cx);
+                self.with_replica(log, cx, |replica, done, cx| {
+                    replica.on_flush_settings_changed(cx.now, cx.effects);
+                    (replica.maybe_advance_high_watermark(cx.now, done, cx.effects, &mut cx.events), None)
+                });
             }
         }
     }

@@ -97,6 +97,8 @@ pub(crate) struct Broker {
     remote: Remote,
     /// Whether a controlled shutdown waits for the last backup.
     is_stop_deferred: bool,
+    /// Whether a restore or a mirror was hiding a topic at the last metadata change.
+    has_hidden_topics: bool,
 }
 
 impl Broker {
@@ -132,6 +134,7 @@ impl Broker {
             strays: Strays::default(),
             remote: Remote::new(static_config.remote_storage.is_enabled(), seed),
             is_stop_deferred: false,
+            has_hidden_topics: false,
         };
         broker.configure_rates(&static_config);
         broker

@@ -155,9 +155,7 @@ impl Broker {
             }
             Ok(state) => {
                 let may_lack_records = state.created || state.lost_below.is_some();
-                if let Some(end) = state.lost_below {
-                    self.repairs.on_end_missing(log, state.log_end_offset..end);
-                }
+                replica.suspect_loss(&state, self.lifecycle.is_recovering_from_crash(self.shared.state));
 
                 let needs_examination = state.needs_examination;
                 replica.on_opened(state, &mut cx.events);
@@ -276,7 +274,7 @@ impl Broker {
         self.on_state_reported(log, needs_examination, cx);
     }
 
-    /// Handles the damage that recovery or a truncation has met.
+    /// Handles the damage and the loss that recovery or a truncation has met.
     fn on_state_reported(&mut self, log: LogId, needs_examination: bool, cx: &mut Context<'_>) {
         self.update_damage(log, cx);
         self.remote.touch(log);
@@ -284,8 +282,8 @@ impl Broker {
         if needs_examination {
             self.scrubber.examine_suspects(&self.shared, cx);
         }
-        if self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
-            self.repairs.on_end_decided(log, true);
+        if self.shared.replicas.get(log).is_some_and(Replica::has_loss_to_report) {
+            self.isr.maybe_propose(log, &mut self.shared, cx);
         }
     }
 

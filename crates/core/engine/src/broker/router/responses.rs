@@ -149,12 +149,14 @@ impl Broker {
     fn on_leader_progress(&mut self, log: LogId, progress: LeaderProgress, cx: &mut Context<'_>) {
         let LeaderProgress { high_watermark, is_served } = progress;
         self.with_replica(log, cx, |replica, done, cx| {
+            if is_served {
+                replica.on_served_by_leader(high_watermark);
+            }
             (replica.on_leader_high_watermark(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
         });
 
         if is_served {
             self.withdrawals().restore_if_caught_up(log, high_watermark, cx);
-            self.repairs.on_end_decided(log, false);
         }
     }
 

@@ -8,6 +8,7 @@ use core::iter;
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::extension::mirror::MirrorStatus;
 use ottla_protocol::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
+use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::LogId;
 use ottla_protocol::memory::StateKind;
 
@@ -129,6 +130,16 @@ impl Broker {
             .chain(self.shares.problems(MAX_PER_KIND))
             .chain(self.remote.problems())
             .chain(tiering.map(NodeProblem::Tiering))
+    }
+
+    /// Lists the losses that were detected after `acknowledged_until`, in the partitions that this broker leads.
+    pub(crate) fn losses(&self, acknowledged_until: Timestamp) -> impl Iterator<Item = NodeProblem> {
+        let replicas = self.logs.with_losses().filter_map(|log| self.shared.replicas.get(log));
+        let losses = replicas.filter(|replica| replica.is_leader()).flat_map(move |replica| {
+            let unseen = replica.losses().iter().filter(move |loss| loss.detected_at > acknowledged_until);
+            unseen.map(|loss| NodeProblem::RecordsLost { name: replica.name.clone(), loss: *loss })
+        });
+        losses.take(MAX_PER_KIND)
     }
 
     /// Returns the status of the mirror whose state is in `log`, if this broker leads that log.

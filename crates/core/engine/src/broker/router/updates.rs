@@ -18,6 +18,7 @@ struct Update {
     advance: Advance,
     error: Option<StorageError>,
     went_offline: bool,
+    has_loss_to_report: bool,
 }
 
 impl Update {
@@ -38,7 +39,8 @@ impl Update {
             cx.timers.set(due, Timer::Flush(log));
         }
 
-        Some(Self { done, advance, error, went_offline: was_online && !replica.is_online() })
+        let went_offline = was_online && !replica.is_online();
+        Some(Self { done, advance, error, went_offline, has_loss_to_report: replica.has_loss_to_report() })
     }
 }
 
@@ -77,16 +79,21 @@ impl Broker {
     }
 
     fn propagate_update(&mut self, log: LogId, update: Update, cx: &mut Context<'_>) {
-        let Update { done, advance, error, went_offline } = update;
+        let Update { done, advance, error, went_offline, has_loss_to_report } = update;
         self.complete(done, cx);
         self.propagate_replica_changes();
         self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
+        self.queries.resume_deferred(log, &self.shared.replicas, cx);
 
         if advance != Advance::default() {
             self.shares.on_log_advanced(log);
         }
         if advance.visible_bytes > 0 {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
+        }
+
+        if has_loss_to_report {
+            self.isr.maybe_propose(log, &mut self.shared, cx);
         }
 
         if went_offline {
@@ -148,9 +155,7 @@ impl Broker {
 
     /// Updates everything that depends on a partition's leader or leader epoch.
     pub(super) fn on_leader_changed(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
-            self.repairs.on_end_decided(log, true);
-        } else {
+        if !self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
             self.queries.on_leadership_lost(log, cx);
         }
 

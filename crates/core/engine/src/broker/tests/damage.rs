@@ -110,7 +110,9 @@ fn missing_end_of_a_log_is_lost_only_if_the_replica_leads_before_it_follows() {
             f.respond_to_fetch(&call, PartitionData { records, ..partition_data(1, 0) });
         }
         f.fence(2);
-        assert_eq!(f.reports().is_empty(), follows);
+
+        let is_lost = f.cluster.node.node.problems().any(|problem| matches!(problem, NodeProblem::RecordsLost { .. }));
+        assert_eq!(is_lost, !follows);
     }
 }
 
@@ -208,7 +210,8 @@ fn replica_that_violates_an_invariant_is_withdrawn_and_replaced() {
 /// A flush may complete after its log's deletion.
 #[test]
 fn re_added_replica_does_not_take_the_flush_of_its_predecessor_for_its_own() {
-    let mut f = Fixture::unopened(&[2, 3, 1], &[("log.flush.interval.messages", "1")]);
+    let mut f = Fixture::unopened(&[2, 3, 1], &[]);
+    f.cluster.node.holds_log_flushes = true;
     let is_flushed_after_append = |f: &mut Fixture| {
         f.opened();
         let call = f.call();

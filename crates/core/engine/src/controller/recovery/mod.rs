@@ -21,7 +21,6 @@ mod model;
 mod partition;
 mod queries;
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
@@ -190,7 +189,7 @@ impl Controller {
         let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
-                if self.elect_best_log(topic, log.partition, leader, recovery.describe(partition), run) {
+                if self.elect_best_log(topic, log.partition, leader, recovery, run) {
                     return true;
                 }
             }
@@ -223,11 +222,22 @@ impl Controller {
         false
     }
 
-    /// Elects `leader` and reports the `logs` that were compared. Returns `false` if that replica cannot lead now.
-    fn elect_best_log(&mut self, topic: &Topic, id: PartitionId, leader: NodeId, logs: String, run: &mut Run) -> bool {
+    /// Elects `leader` and reports the logs that were compared. Returns `false` if that replica cannot lead now.
+    fn elect_best_log(
+        &mut self,
+        topic: &Topic,
+        id: PartitionId,
+        leader: NodeId,
+        recovery: &PartitionRecovery,
+        run: &mut Run,
+    ) -> bool {
         let next = topic.partition(id).expect("the caller has found the partition").clone();
+        let logs = recovery.describe(&next);
+        let has_complete = recovery.has_complete_log(&next, &self.image);
+        let preference = if has_complete { Preference::CompleteLog(leader) } else { Preference::BestLog(leader) };
+
         let config = self.election_config(topic, &mut run.election_config);
-        let change = self.plan_change(topic, id, next, config, Preference::BestLog(leader), Excluded::default());
+        let change = self.plan_change(topic, id, next, config, preference, Excluded::default());
         let Some(change) = change else { return false };
 
         coverage::UNCLEAN_RECOVERY_ELECTS.hit();

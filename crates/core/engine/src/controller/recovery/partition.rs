@@ -100,8 +100,7 @@ impl PartitionRecovery {
 
         let expected = expected_replicas(partition, image);
         let has_all = expected.iter().all(|node| candidates.iter().any(|candidate| candidate.node == *node));
-        let has_complete =
-            candidates.iter().any(|candidate| candidate.was_complete && candidate.log != ReplicaLog::Lost);
+        let has_complete = self.has_complete_log(partition, image);
         let choice = choose(&candidates, self.leader_epoch);
 
         // Without a report from a replica that had every committed record, the missing replicas may hold the only
@@ -121,6 +120,12 @@ impl PartitionRecovery {
             Some(Choice::Leader(_) | Choice::Disputed(_)) => deadline.map_or(Next::Wait, Next::WaitUntil),
             None => Next::Wait,
         }
+    }
+
+    /// Returns whether a replica that had every committed record has reported its log.
+    pub(super) fn has_complete_log(&self, partition: &Partition, image: &Image) -> bool {
+        let candidates = self.candidates(partition, image);
+        candidates.iter().any(|candidate| candidate.was_complete && candidate.log != ReplicaLog::Lost)
     }
 
     /// Returns whether the last leader's report is missing and indispensable. Without ELR, that leader may have

@@ -3,6 +3,7 @@
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::{LossCause, PendingLoss};
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
 use ottla_protocol::messages::{BrokerRegistrationRequest, ElectLeadersRequest, UnregisterBrokerRequest};
 
@@ -87,6 +88,11 @@ fn out_of_sync_replica_leads_only_after_unclean_election() {
     assert_eq!(elect(&mut cluster, "talk", UNCLEAN), 0);
     assert_eq!(cluster.state("talk", 0), (Some(5), vec![5], vec![]));
     assert_eq!(cluster.partition("talk", 0).leader_recovery_state, 1);
+
+    let partition = cluster.partition("talk", 0);
+    let expected = PendingLoss { leader_epoch: partition.leader_epoch, cause: LossCause::UncleanElection };
+    assert_eq!(partition.losses.pending(), Some(expected));
+
     let mut cluster = leaderless_cluster();
     configure(&mut cluster, "talk", "unclean.leader.election.enable", "true");
     assert_eq!(cluster.state("talk", 0), (Some(5), vec![5], vec![]));

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{
     AssignReplicasToDirsRequest, DirectoryData, PartitionData, TopicData,
@@ -17,8 +18,10 @@ use ottla_protocol::messages::{
 };
 
 use super::cluster::{Cluster, listener, log_dir};
+use crate::config::topic::FLUSH_BEFORE_ACK;
 use crate::interface::input::Input;
 use crate::interface::peer::Link;
+use crate::metadata::tests::driver::alter_config_request;
 use crate::metadata::{ELR_VERSION, LOST_DIRECTORY, MetadataEventKind};
 
 const ORDERS: [[i32; 3]; 6] = [[2, 3, 4], [2, 4, 3], [3, 2, 4], [3, 4, 2], [4, 2, 3], [4, 3, 2]];
@@ -170,9 +173,21 @@ fn an_intact_log_is_elected_in_every_restart_order() {
                 }
                 let is_intact = outage.leader().is_some_and(|leader| leader != damaged);
                 assert!(is_intact, "{order:?}, broker {damaged} has {damage:?}");
+                assert_eq!(outage.cluster.partition("orders", 0).losses.pending(), None, "{order:?}");
             }
         }
     }
+}
+
+#[test]
+fn a_recovery_may_have_lost_records_if_they_were_not_flushed() {
+    let mut outage = Outage::before_crash("2", true);
+    outage.cluster.request(alter_config_request(2, "orders", FLUSH_BEFORE_ACK, Some("false")));
+    outage.crash();
+    ORDERS[0].into_iter().for_each(|id| outage.restart(id, Ok(100)));
+
+    let pending = outage.cluster.partition("orders", 0).losses.pending();
+    assert_eq!(pending.map(|pending| pending.cause), Some(LossCause::Unflushed));
 }
 
 #[test]

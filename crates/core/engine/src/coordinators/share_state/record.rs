@@ -4,6 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey, ShareUpdateValue};
@@ -27,6 +28,8 @@ pub(super) struct Header {
     pub(super) created_at: Timestamp,
     /// When the snapshot was last written. This is later than `created_at` for a cold snapshot.
     pub(super) written_at: Timestamp,
+    /// The partition's latest loss that the state takes into account. Only a snapshot stores it.
+    pub(super) known_loss: KnownLoss,
     /// The number of updates since the snapshot. Not stored.
     pub(super) updates: u32,
     /// Whether an update has recorded deliveries in this state epoch. Not stored.
@@ -72,6 +75,25 @@ impl Header {
             updates: self.updates.saturating_add(1),
             has_progress: self.has_progress || start_offset > self.start_offset || !update.batches.is_empty(),
             ..self
+        }
+    }
+}
+
+impl State {
+    /// Forgets the deliveries at `end` and above, because new records get those offsets.
+    pub(super) fn truncate(&mut self, end: Offset) {
+        let is_affected =
+            self.header.start_offset > Some(end) || self.batches.iter().any(|batch| batch.last_offset >= end);
+        if !is_affected {
+            return;
+        }
+
+        self.header.start_offset = self.header.start_offset.min(Some(end));
+        self.header.delivery_complete_count = -1;
+
+        self.batches.retain(|batch| batch.first_offset < end);
+        for batch in &mut self.batches {
+            batch.last_offset = batch.last_offset.min(Offset::new(end.get() - 1));
         }
     }
 }
@@ -158,7 +180,8 @@ impl Record for StateRecord {
                     state,
                     state_epoch: state.header.state_epoch,
                     create_timestamp: state.header.created_at.get(),
-                    write_timestamp: state.header.written_at.get()
+                    write_timestamp: state.header.written_at.get(),
+                    unknown_tagged_fields: state.header.known_loss.to_fields()
                 );
                 ShareStateRecord::Snapshot(key_to_wire!(ShareSnapshotKey, self.key), Some(value))
             }
@@ -179,7 +202,8 @@ impl Record for StateRecord {
                     value,
                     state_epoch: value.state_epoch,
                     created_at: Timestamp::new(value.create_timestamp),
-                    written_at: Timestamp::new(value.write_timestamp)
+                    written_at: Timestamp::new(value.write_timestamp),
+                    known_loss: KnownLoss::read(&value.unknown_tagged_fields)
                 );
                 (key.group_id, key.topic_id, key.partition, Change::Snapshot(state))
             }

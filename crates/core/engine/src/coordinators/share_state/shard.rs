@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
 
@@ -220,14 +221,16 @@ impl SharePartitions<'_> {
         let latest = self.state.entries.get(key).and_then(|entry| entry.latest);
         match operation {
             StateOperation::Initialize { state_epoch, start_offset } => {
-                initialize(latest, state_epoch, start_offset, cx)
+                let known_loss = cx.image.partition(key.log).map(|partition| partition.losses.latest());
+                initialize(latest, state_epoch, start_offset, known_loss.unwrap_or_default(), cx)
             }
             // Write a record even if the leader epoch is not new. A deposed coordinator cannot commit the record, and
             // therefore cannot return an outdated state.
             StateOperation::Read { leader_epoch } => {
                 let latest = check_leader(latest, leader_epoch)?;
                 let header = Header { leader_epoch: leader_epoch.max(latest.leader_epoch), ..latest };
-                Ok(Some(Change::Update(State { header, batches: Vec::new() })))
+                let truncation = self.apply_losses(key, header, cx)?;
+                Ok(truncation.or(Some(Change::Update(State { header, batches: Vec::new() }))))
             }
             StateOperation::Write { leader_epoch, state } => {
                 let latest = check_leader(latest, leader_epoch)?;
@@ -258,6 +261,26 @@ impl SharePartitions<'_> {
             StateOperation::Delete => Ok((latest.is_some() || cx.may_be_fenced).then_some(Change::Tombstone)),
             StateOperation::ReadSummary => Ok(None),
         }
+    }
+
+    /// Returns a snapshot without the deliveries of lost records, if the partition has had a loss that `header` does not
+    /// know of (ADR 0044).
+    fn apply_losses(
+        &self,
+        key: &SharePartitionKey,
+        header: Header,
+        cx: &Context<'_>,
+    ) -> Result<Option<Change>, ErrorCode> {
+        let Some(partition) = cx.image.partition(key.log) else { return Ok(None) };
+        if cx.image.awaits_loss_report(partition) {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        }
+        let Some(end) = partition.losses.limit(header.known_loss) else { return Ok(None) };
+
+        let mut state = self.latest_state(key).expect("the caller has found the header");
+        state.header = Header { known_loss: partition.losses.latest(), ..header };
+        state.truncate(end);
+        Ok(Some(snapshot(state, cx)))
     }
 
     /// Returns a copy of the state that the pending records will produce.
@@ -323,6 +346,7 @@ fn initialize(
     latest: Option<Header>,
     state_epoch: i32,
     start_offset: Option<Offset>,
+    known_loss: KnownLoss,
     cx: &Context<'_>,
 ) -> Result<Option<Change>, ErrorCode> {
     if let Some(latest) = latest.filter(|latest| (0..=latest.state_epoch).contains(&state_epoch)) {
@@ -345,6 +369,7 @@ fn initialize(
         start_offset,
         delivery_complete_count: if start_offset.is_some() { 0 } else { -1 },
         created_at: cx.now.wall,
+        known_loss,
         has_progress: false,
         ..before
     };

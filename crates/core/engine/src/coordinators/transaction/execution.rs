@@ -11,7 +11,7 @@ use ottla_protocol::ErrorCode::{self, InvalidProducerIdMapping, InvalidTxnState,
 use ottla_protocol::ids::ProducerIdAndEpoch;
 
 use super::Transactions;
-use super::operation::{Completion, Operation};
+use super::operation::{Action, Completion, Operation};
 use super::shard::{Entry, Timer};
 use super::state::{Transaction, Transition};
 use crate::context::Context;
@@ -62,7 +62,17 @@ impl Transactions<'_> {
                         self.shared.respond_unchanged(operation.reply, current, cx);
                     }
                 }
-                Ok(Transition::Write(next)) => {
+                Ok(Transition::Write(mut next)) => {
+                    if matches!(operation.action, Action::Init { .. })
+                        && let Some(offset) = entry.loaded_from.take()
+                        && cx
+                            .image
+                            .partition(self.log)
+                            .is_some_and(|it| it.losses.may_have_lost_transactions_after(offset))
+                    {
+                        next.skip_forgotten_epochs();
+                    }
+
                     entry.record_owner(&operation);
                     let completion = Completion::Respond(operation.reply, next.next_producer());
                     self.write(id, Some(next), Some(completion), operation.cause(), cx);

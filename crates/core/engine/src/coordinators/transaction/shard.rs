@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::Compression;
 use ottla_protocol::transaction::TransactionState;
 
@@ -62,6 +62,8 @@ pub(crate) struct TransactionShard {
 pub(super) struct Entry {
     /// The state according to the committed records. `None` until the id's first record is committed.
     pub(super) committed: Option<Transaction>,
+    /// The offset of the record that the state was loaded from, until a producer gets a new epoch.
+    pub(super) loaded_from: Option<Offset>,
     /// Whether a record other than `CompleteCommit` or `CompleteAbort` is being written for this id. At most one such
     /// write is pending at a time.
     pub(super) is_writing: bool,
@@ -107,11 +109,14 @@ impl Shard for TransactionShard {
     }
 
     fn replay(&mut self, entry: LogEntry<TransactionRecord>, _now: Now) {
-        let LogEntry::Record { record: TransactionRecord { id, transaction, .. }, .. } = entry else { return };
+        let LogEntry::Record { record: TransactionRecord { id, transaction, .. }, offset, .. } = entry else { return };
         match transaction {
             Some(transaction) => {
                 self.last_results.replay(&transaction);
-                self.entries.entry(id).or_default().set_committed(Some(transaction));
+
+                let entry = self.entries.entry(id).or_default();
+                entry.set_committed(Some(transaction));
+                entry.loaded_from = Some(offset);
             }
             None => drop(self.entries.remove(&id)),
         }

@@ -155,6 +155,12 @@ impl Transaction {
         Ok(Transition::Write(next))
     }
 
+    /// Moves a new producer beyond every epoch that lost records of this log may have issued. The partitions remember
+    /// those, and would fence it. Keeping the producer id lets them abort the transactions that were forgotten too.
+    pub(super) const fn skip_forgotten_epochs(&mut self) {
+        self.producer.epoch = MAX_PRODUCER_EPOCH;
+    }
+
     /// Checks that `producer` may write to this id's current or next transaction.
     pub(super) fn check_writer(&self, producer: ProducerIdAndEpoch) -> Result<(), ErrorCode> {
         if producer.id != self.producer.id && Some(producer.id) != self.next_producer_id {

@@ -148,6 +148,10 @@ impl Configs {
         self.restore_ids.iter().map(|(topic, id)| (topic.as_str(), id.as_str()))
     }
 
+    pub(crate) fn has_hidden_topics(&self) -> bool {
+        !self.restore_ids.is_empty()
+    }
+
     /// Returns the generation of the process that may write to a mirror's topics.
     pub(crate) fn mirror_generation(&self, mirror: MirrorId<'_>) -> Option<i64> {
         self.get(&ConfigResource::topic(&mirror.state_topic())).get(MIRROR_GENERATION)?.trim().parse().ok()

@@ -135,6 +135,13 @@ impl Image {
         self.brokers.get(&node).is_some_and(Broker::is_active)
     }
 
+    /// Returns whether a partition's leader is about to report where its log may have lost records (ADR 0044). A broker
+    /// that runs Apache Kafka never does.
+    pub(crate) fn awaits_loss_report(&self, partition: &Partition) -> bool {
+        let leader = || self.brokers.get(&partition.leader?);
+        partition.losses.pending().is_some() && leader().is_some_and(Broker::runs_ottla)
+    }
+
     /// Iterates over all partitions in the planner's terms, sorted by topic and index.
     pub fn partition_states(&self) -> impl Iterator<Item = PartitionState> {
         self.topics.iter().flat_map(|topic| topic.entries()).map(|(topic, id, partition)| PartitionState {

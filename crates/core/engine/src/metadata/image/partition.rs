@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_protocol::extension::loss::Losses;
 use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LOST_DIRECTORY;
@@ -40,6 +41,8 @@ pub struct Partition {
     /// The last known eligible leader replicas (ELR). These replicas may have lost records in an unclean shutdown, but
     /// an unclean election prefers them (KIP-966). While the ISR is empty, the last leader comes first in this list.
     pub last_known_elr: Vec<NodeId>,
+    /// Where committed records may have been lost (ADR 0044).
+    pub losses: Losses,
 }
 
 impl Partition {
@@ -93,6 +96,7 @@ impl Partition {
             partition_epoch: PartitionEpoch::new(record.partition_epoch),
             eligible_leader_replicas: nodes(record.eligible_leader_replicas.as_deref().unwrap_or_default()),
             last_known_elr: nodes(record.last_known_elr.as_deref().unwrap_or_default()),
+            losses: Losses::read(&record.unknown_tagged_fields).unwrap_or_default(),
         }
     }
 
@@ -114,7 +118,7 @@ impl Partition {
             directories: self.directories.clone(),
             eligible_leader_replicas: optional(&self.eligible_leader_replicas),
             last_known_elr: optional(&self.last_known_elr),
-            ..Default::default()
+            unknown_tagged_fields: self.losses.to_fields(),
         }
     }
 
@@ -153,6 +157,10 @@ impl Partition {
         if let Some(last) = &record.last_known_elr {
             self.last_known_elr = nodes(last);
         }
+        if let Some(losses) = Losses::read(&record.unknown_tagged_fields) {
+            self.losses = losses;
+        }
+
         self.partition_epoch = PartitionEpoch::new(self.partition_epoch.get().wrapping_add(1));
     }
 }

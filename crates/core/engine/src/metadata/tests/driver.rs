@@ -64,6 +64,8 @@ pub(crate) struct Node {
     pub(crate) holds_appends: bool,
     /// Suppresses the `Deleted` reports of partition logs. The test must supply them.
     pub(crate) holds_deletions: bool,
+    /// The same for their `Flushed` reports.
+    pub(crate) holds_log_flushes: bool,
     held_appends: Vec<Input>,
     millis: u64,
     incarnation: u128,
@@ -107,6 +109,7 @@ impl Node {
             held_logs: Vec::new(),
             holds_appends: false,
             holds_deletions: false,
+            holds_log_flushes: false,
             held_appends: Vec::new(),
             millis: 0,
             incarnation: 1,
@@ -234,6 +237,7 @@ impl Node {
                 self.jobs.push(job.clone());
                 match topic_job_report(job)? {
                     DiskReport::RecordsLoaded(..) if self.holds_logs => {}
+                    DiskReport::Flushed(..) if self.holds_log_flushes => {}
                     report @ DiskReport::Opened(..) if self.holds_logs => self.held_logs.push(Input::Disk(report)),
                     report @ DiskReport::Appended(..) if self.holds_appends => {
                         self.held_appends.push(Input::Disk(report))
@@ -342,6 +346,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         DiskJob::ApplyRetention { log, .. } => DiskReport::RetentionApplied(log, Ok(Vec::new())),
         DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, Ok(CleanReport::default())),
         DiskJob::Append(write) => DiskReport::Appended(write.log, Ok(appended(&write))),
+        DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, Ok(FlushReport { up_to })),
         DiskJob::UpdateHighWatermark(..)
         | DiskJob::Configure(..)
         | DiskJob::KeepDeleted(_)
@@ -354,7 +359,6 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::Load(..)
         | DiskJob::FindOffset(..)
         | DiskJob::DescribeLogDirs(_)
-        | DiskJob::Flush(..)
         | DiskJob::Scrub(_)
         | DiskJob::Repair(_)
         | DiskJob::Move(_)

@@ -5,9 +5,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{
-    AppendReport, CleanReport, DiskJob, DiskReport, LogClean, LogDirUsage, LogId, LogOpen, LogSearch, LogState,
-    LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
+    AppendReport, CleanReport, DiskJob, DiskReport, FlushScope, LogClean, LogDirUsage, LogId, LogOpen, LogSearch,
+    LogState, LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError,
+    StorageErrorKind,
 };
 
 use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
@@ -22,6 +24,8 @@ pub(super) struct Disks {
     needs_reopen: OrdSet<LogId>,
     /// Jobs on these logs fail.
     pub(super) broken: Vec<(LogId, StorageErrorKind)>,
+    /// The checkpoints that recovery finds to be beyond the end of their log.
+    pub(super) lost_below: OrdMap<LogId, Offset>,
     pub(super) strays: Vec<LogId>,
     /// The results of the next cleaning jobs. Once they are used up, a job reports that there was nothing to clean.
     pub(super) cleanings: VecDeque<CleanReport>,
@@ -125,7 +129,13 @@ impl Disks {
         assert!(others.all(|(_, it)| it.topic != *open.topic), "{}: another log still uses the directory", open.topic);
         self.needs_reopen.remove(&open.log);
         self.logs.entry(open.log).or_default().topic = (*open.topic).into();
-        self.log(open.log).map(|log| LogState { high_watermark: log.log_start, ..log.state() })
+
+        let lost_below = self.lost_below.remove(&open.log);
+        let log = self.log(open.log)?;
+        if open.config.flush_scope != FlushScope::Nothing {
+            log.flush(log.end());
+        }
+        Ok(LogState { high_watermark: log.log_start, lost_below, ..log.state() })
     }
 
     fn append(&mut self, write: LogWrite) -> Result<AppendReport, StorageError> {

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_collections::OrdMap;
 use ottla_protocol::frame::encode_response;
-use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
@@ -104,6 +104,27 @@ impl TestNode {
     /// Simulates a process crash and restart. Unflushed data survives, as it would in the page cache.
     pub(super) fn restart(&mut self) {
         self.restart_holding(|_| false);
+    }
+
+    /// Simulates a power loss that takes every unflushed record, and a restart.
+    pub(super) fn cut_power(&mut self) {
+        for (_, log) in self.disk.logs.iter_mut().filter(|(id, _)| **id != LogId::METADATA) {
+            log.lose_from(log.flushed);
+        }
+        self.restart();
+    }
+
+    /// Restarts without the records from `end` on in a topic's first partition, although they were flushed. Recovery
+    /// notices that if the log's checkpoint `had_passed_them`.
+    pub(super) fn lose_records(&mut self, topic: &str, end: i64, had_passed_them: bool) {
+        let id = self.log_id(topic, 0);
+        let log = self.disk.logs.get_mut(&id).unwrap();
+        if had_passed_them {
+            self.disk.lost_below.insert(id, log.end());
+        }
+
+        log.lose_from(Offset::new(end));
+        self.restart();
     }
 
     /// Like `restart`, but holds the jobs that match `kind` until `release` is called. This includes jobs issued during
@@ -334,6 +355,7 @@ impl TestNode {
         let mut batch = BatchBuilder::new();
         batch.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(key), value, headers: &[] });
         log.log.push(batch.base_offset(log.end()).leader_epoch(epoch).build());
+        log.flushed = log.end();
     }
 
     pub(super) fn log_id(&self, topic: &str, partition: i32) -> LogId {

@@ -67,7 +67,7 @@ pub(super) fn code_of(body: &ResponseBody) -> ErrorCode {
     code(response.topics[0].partitions[0].error_code)
 }
 
-fn commit(m: &mut TestNode, group: &str, offset: i64) -> ErrorCode {
+pub(super) fn commit(m: &mut TestNode, group: &str, offset: i64) -> ErrorCode {
     code_of(&m.request(8, commit_of(group, offset)))
 }
 

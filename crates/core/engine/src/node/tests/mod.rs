@@ -9,6 +9,7 @@ mod deferred_work;
 mod disk_full;
 mod disks;
 mod driver;
+mod durability;
 mod fetching;
 mod group_memory;
 mod group_monitoring;

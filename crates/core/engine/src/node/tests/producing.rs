@@ -7,6 +7,7 @@ use ottla_protocol::records::ProducerBatch;
 
 use super::driver::{TestNode, batch, values};
 use super::{produce, produced};
+use crate::config::topic::FLUSH_BEFORE_ACK;
 use crate::interface::effect::{Effect, Response};
 use crate::interface::input::{ConnectionId, Input};
 
@@ -49,15 +50,16 @@ fn produce_emits_events_with_causes() {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[]);
     m.events.clear();
-    let id = m.send(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
+    let id = m.send(9, produce(-1, "orders", vec![(0, batch(&["a"], None))]));
     let causes: vec::Vec<_> = m.events.iter().map(|event| (event.kind.name(), event.cause)).collect();
     let appended = m.events[0].seq;
     assert_eq!(
         causes,
         [
             ("log.appended", crate::interface::event::Cause::Request(id)),
+            ("log.flushed", crate::interface::event::Cause::Event(appended)),
             ("hw.advanced", crate::interface::event::Cause::Event(appended)),
-            ("lso.advanced", crate::interface::event::Cause::Event(appended + 1)),
+            ("lso.advanced", crate::interface::event::Cause::Event(appended + 2)),
             ("producer.acked", crate::interface::event::Cause::Request(id)),
         ]
     );
@@ -200,7 +202,7 @@ fn flush_messages_delays_acks_until_records_are_durable() {
 #[test]
 fn flush_messages_counts_records() {
     let mut m = TestNode::new();
-    m.create_topic("orders", 1, &[("flush.messages", "3")]);
+    m.create_topic("orders", 1, &[("flush.messages", "3"), (FLUSH_BEFORE_ACK, "false")]);
     m.request(9, produce(1, "orders", vec![(0, batch(&["a", "b"], None))]));
     assert_eq!(m.log("orders", 0).flushed, Offset::ZERO);
     m.request(9, produce(1, "orders", vec![(0, batch(&["c"], None))]));
@@ -210,7 +212,7 @@ fn flush_messages_counts_records() {
 #[test]
 fn flush_ms_flushes_once_and_leaves_no_timer() {
     let mut m = TestNode::new();
-    m.create_topic("orders", 1, &[("flush.ms", "500")]);
+    m.create_topic("orders", 1, &[("flush.ms", "500"), (FLUSH_BEFORE_ACK, "false")]);
     let idle = m.idle_deadline();
     m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))]));
     assert_eq!(m.log("orders", 0).flushed, Offset::ZERO, "the acknowledgement does not wait for the flush");

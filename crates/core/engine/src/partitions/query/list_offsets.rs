@@ -22,13 +22,13 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
-use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
+use ottla_protocol::messages::{ListOffsetsResponse, ResponseBody};
 
+use super::deferred::OffsetsRequest;
 use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::interface::effect::Effect;
 use crate::interface::event::Isolation;
-use crate::interface::input::Request;
 use crate::metadata::{TopicRef, Viewer, locate_for};
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
@@ -59,19 +59,14 @@ enum Lookup<'a> {
 }
 
 impl Queries {
-    /// Starts a ListOffsets request.
-    pub(crate) fn list_offsets(
-        &mut self,
-        request: &Request,
-        body: ListOffsetsRequest,
-        replicas: &Replicas,
-        cx: &mut Context<'_>,
-    ) {
-        let id = request.id;
+    /// Starts the lookups of a ListOffsets request.
+    pub(super) fn look_up_offsets(&mut self, request: OffsetsRequest, replicas: &Replicas, cx: &mut Context<'_>) {
+        let OffsetsRequest { id, version, client_id, body, .. } = request;
+        let client = Viewer::with_client_id(client_id.as_deref());
         let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let options = LookupOptions {
-            version: request.version,
-            viewer: if body.replica_id == CONSUMER_REPLICA_ID { Viewer::of(request) } else { Viewer::Broker },
+            version,
+            viewer: if body.replica_id == CONSUMER_REPLICA_ID { client } else { Viewer::Broker },
             isolation,
             reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID,
             is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,

@@ -108,6 +108,8 @@ pub(crate) struct Completion {
 pub(crate) struct Waiters {
     leader: AckQueue,
     all: AckQueue,
+    /// See [`Self::pace`].
+    paced: AckQueue,
 }
 
 impl Waiters {
@@ -120,10 +122,23 @@ impl Waiters {
         }
     }
 
+    /// Holds an `acks=1` back until the records below `end` are committed, or until [`Self::end_pacing`].
+    pub(crate) fn pace(&mut self, end: Offset, waiter: Waiter, acked: Acked) {
+        self.paced.wait(end, waiter, Ok(acked));
+    }
+
+    /// Lets the paced waiters wait only for the leader.
+    pub(crate) fn end_pacing(&mut self) {
+        while let Some(Held { end, waiter, outcome }) = self.paced.waiting.pop_front() {
+            self.leader.wait(end, waiter, outcome);
+        }
+    }
+
     /// Completes the waiters whose `acks` condition is satisfied.
     pub(crate) fn complete(&mut self, watermarks: &Watermarks, done: &mut impl Extend<Completion>) {
         self.leader.complete_up_to(watermarks.ackable_offset(), done);
         self.all.complete_up_to(watermarks.high_watermark(), done);
+        self.paced.complete_up_to(watermarks.high_watermark(), done);
     }
 
     /// Fails the producers that wait for the followers.
@@ -141,6 +156,7 @@ impl Waiters {
     pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
         self.leader.fail_beyond(reached, failure, done);
         self.all.fail_beyond(reached, failure, done);
+        self.paced.fail_beyond(reached, failure, done);
     }
 }
 

@@ -1,4 +1,7 @@
-//! The flush policy: `flush.messages` and `flush.ms`.
+//! The flushes of a log.
+//!
+//! Records in the log's [`FlushScope`](ottla_protocol::log::FlushScope) are *required*: they are flushed at once, and
+//! committed only afterwards. That does not delay `acks=1`. Kafka's settings add flushes:
 //!
 //! With `flush.messages=n`, an append that leaves `n` or more records unflushed must wait for a flush before it is
 //! acknowledged. Records that are already being flushed do not count toward `n`. With `flush.ms=0`, every append waits
@@ -23,6 +26,8 @@ use crate::primitives::time::Mono;
 #[derive(Debug, Default)]
 pub(crate) struct Flusher {
     flushed_offset: Offset,
+    /// The end of the last record that must be flushed before it is committed.
+    required_offset: Offset,
     in_flight: InFlightFlush,
     /// The `flush.ms` deadline.
     due: Option<Mono>,
@@ -61,8 +66,18 @@ impl Flusher {
         self.in_flight == InFlightFlush::None
     }
 
-    /// Returns whether an append that ends at `end` must be flushed before it is acknowledged.
-    pub(crate) fn is_required(&self, end: Offset, config: &LogConfig) -> bool {
+    /// Requires a flush of the records below `end` before any more are committed.
+    pub(crate) fn require(&mut self, end: Offset) {
+        self.required_offset = self.required_offset.max(end);
+    }
+
+    /// Returns whether required records are not flushed yet.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.flushed_offset < self.required_offset
+    }
+
+    /// Returns whether Kafka's settings delay even `acks=1` for an append that ends at `end`, until it is flushed.
+    pub(crate) fn delays_ack(&self, end: Offset, config: &LogConfig) -> bool {
         let covered = self.in_flight().unwrap_or(self.flushed_offset).max(self.flushed_offset);
         config.flush_ms == Some(0) || config.flush_messages.is_some_and(|limit| end.distance_from(covered) >= limit)
     }
@@ -70,6 +85,7 @@ impl Flusher {
     /// Adopts the state of a log that has been opened or truncated.
     pub(crate) fn reset(&mut self, recovery_point: Offset, log_end: Offset) {
         self.flushed_offset = self.flushed_offset.min(log_end).max(recovery_point);
+        self.required_offset = self.required_offset.min(log_end);
     }
 
     /// Makes a new replica wait for the flush of its deleted predecessor.

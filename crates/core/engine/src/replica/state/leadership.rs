@@ -72,6 +72,8 @@ pub(crate) struct IsrRules {
     pub(crate) min_kept_size: usize,
     /// `replica.lag.time.max.ms`.
     pub(crate) lag_max_ms: i64,
+    /// Whether to propose even an unchanged ISR, because the proposal carries a report to the controller.
+    pub(crate) has_report: bool,
 }
 
 /// How far a follower has replicated the leader's log.
@@ -161,7 +163,7 @@ impl Follower {
 /// or [`Self::clear_proposal`] ends it. Invariants:
 ///
 /// - `followers` has the replicas other than the leader.
-/// - At most one proposal is in flight. It either removes members or adds one follower, and never removes the leader.
+/// - At most one proposal is in flight. It removes members or adds at most one follower, and keeps the leader.
 /// - Every replica that the controller may have in the ISR is in `isr` or in `proposed`.
 #[derive(Debug, Default)]
 pub(crate) struct Leadership {
@@ -358,7 +360,11 @@ impl Leadership {
 
         let mut isr = self.remaining_members(rules, now);
         if isr.len() == self.isr.len() {
-            isr.push(self.next_to_join(rules, now)?);
+            match self.next_to_join(rules, now) {
+                Some(node) => isr.push(node),
+                None if rules.has_report => {}
+                None => return None,
+            }
         }
         isr.sort_unstable();
 

@@ -19,6 +19,8 @@ pub(crate) struct InFlight {
     pub(crate) size_bytes: u32,
     /// The batch's producer id, if the producer is idempotent and this replica appends the batch as the leader.
     pub(crate) producer_id: Option<ProducerId>,
+    /// Whether any of the batches is part of a transaction, or ends one.
+    pub(crate) has_transaction: bool,
     /// Whether this replica fetched the batches as a follower.
     pub(crate) is_fetched: bool,
     pub(crate) cause: Cause,
@@ -85,7 +87,8 @@ impl LogTail {
         let verdict = self.unwritten.admit(batch, marker, base..end, state)?;
         if verdict == SequenceCheck::New {
             let producer_id = batch.producer.map(|producer| producer.id);
-            self.push(InFlight { base, end, size_bytes: batch.size_bytes, producer_id, is_fetched: false, cause });
+            let BatchSummary { size_bytes, is_transactional: has_transaction, .. } = *batch;
+            self.push(InFlight { base, end, size_bytes, producer_id, has_transaction, is_fetched: false, cause });
         }
         Ok(verdict)
     }

@@ -7,13 +7,14 @@ use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
-use ottla_protocol::log::{DerivedStateWriter, DiskJob, EpochCache, LogState, ProducerTable};
+use ottla_protocol::log::{DerivedStateWriter, DiskJob, EpochCache, FlushScope, LogState, ProducerTable};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use proptest::prelude::*;
 
 use super::{Harness, ME, NOW, empty_log, hosted};
 use crate::interface::effect::Effect;
 use crate::interface::event::Events;
+use crate::metadata::HostedPartition;
 use crate::primitives::time::Now;
 
 const OTHER: NodeId = NodeId::new(2);
@@ -283,5 +284,31 @@ proptest! {
         let leader = logs.last().unwrap();
         let left = converge(leader, other.get(&logs).clone());
         prop_assert!(leader.starts_with(&left), "{:?} is not a prefix of {:?}", left, leader);
+    }
+}
+
+#[test]
+fn a_follower_reports_only_flushed_records_unless_it_is_in_sync_and_flushes_are_off() {
+    let in_sync = HostedPartition { replicas: vec![OTHER, ME], isr: vec![OTHER, ME], ..hosted(Some(OTHER), 3, 1) };
+    let catching_up = HostedPartition { isr: vec![OTHER], ..in_sync.clone() };
+    let being_added = HostedPartition { adding: vec![ME], ..in_sync.clone() };
+
+    for (scope, partition, flushes) in [
+        (FlushScope::Everything, &in_sync, true),
+        (FlushScope::Essential, &in_sync, false),
+        (FlushScope::Essential, &catching_up, true),
+        (FlushScope::Essential, &being_added, true),
+        (FlushScope::Nothing, &being_added, false),
+    ] {
+        let mut b = Harness::of(partition, 1, None, empty_log());
+        Arc::make_mut(&mut b.replica.config.log).flush_scope = scope;
+        b.take(&batch(0, 2, 3)).unwrap();
+        b.appended(0, 2);
+
+        if flushes {
+            assert_eq!((b.replica.fetch_position(), b.receive_high_watermark(2), b.flushes()), (None, 0, vec![2]));
+            b.flushed(2);
+        }
+        assert_eq!(b.replica.fetch_position().map(|it| it.from.get()), Some(2), "{scope:?}, {partition:?}");
     }
 }

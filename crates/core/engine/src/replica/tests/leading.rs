@@ -1,19 +1,23 @@
 //! The leader side of replication: the high watermark, the ISR and acknowledgements.
 
+use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp,
 };
-use ottla_protocol::records::ProducerBatch;
+use ottla_protocol::log::{FlushScope, LogState};
+use ottla_protocol::records::{CheckedBatch, ProducerBatch};
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
 use crate::interface::event::{Cause, Events};
+use crate::interface::input::RequestId;
 use crate::metadata::{HostedPartition, Partition};
 use crate::primitives::time::{Mono, Now};
-use crate::replica::{FollowerPosition, Followers, IsrOutcome, ReplicationReport};
+use crate::replica::{Acks, FollowerPosition, Followers, IsrOutcome, ProduceSlot, ReplicationReport, Waiter};
 
 const LEADER_EPOCH: i32 = 3;
 
@@ -216,7 +220,7 @@ fn former_leader_acknowledges_nothing() {
 #[test]
 fn new_leader_commits_nothing_until_the_whole_isr_has_fetched() {
     let log_end_offset = Offset::new(5);
-    let state_on_disk = super::LogState { log_end_offset, high_watermark: Offset::new(3), ..empty_log() };
+    let state_on_disk = LogState { log_end_offset, high_watermark: Offset::new(3), ..empty_log() };
     let mut b = Harness::of(&state(2, 1, 1, &[1, 2, 3]), 1, None, state_on_disk);
     b.change(&state(1, 2, 2, &[1, 2, 3]));
     assert_eq!((b.high_watermark(), b.replica.is_high_watermark_current()), (3, false));
@@ -229,7 +233,7 @@ fn new_leader_commits_nothing_until_the_whole_isr_has_fetched() {
 
 #[test]
 fn sole_isr_member_commits_its_whole_log() {
-    let state_on_disk = super::LogState { log_end_offset: Offset::new(5), ..empty_log() };
+    let state_on_disk = LogState { log_end_offset: Offset::new(5), ..empty_log() };
     let mut b = Harness::of(&state(2, 1, 1, &[1, 2]), 1, None, state_on_disk);
     b.change(&state(1, 2, 2, &[1]));
     assert_eq!(b.high_watermark(), 5);
@@ -300,7 +304,7 @@ fn late_response_does_not_clear_the_next_proposal() {
 /// The leader dies while a follower is truncating, and that follower is elected.
 #[test]
 fn new_leader_serves_nothing_until_truncation_completes() {
-    let state_on_disk = super::LogState { log_end_offset: Offset::new(5), ..empty_log() };
+    let state_on_disk = LogState { log_end_offset: Offset::new(5), ..empty_log() };
     let mut b = Harness::of(&state(2, 1, 1, &[1, 2, 3]), 1, None, state_on_disk);
     b.replica.truncate(Offset::new(4), &mut b.effects);
     b.change(&state(1, 2, 2, &[1]));
@@ -311,7 +315,7 @@ fn new_leader_serves_nothing_until_truncation_completes() {
 
 #[test]
 fn committing_recovered_records_wakes_readers() {
-    let state_on_disk = super::LogState { log_end_offset: Offset::new(5), ..empty_log() };
+    let state_on_disk = LogState { log_end_offset: Offset::new(5), ..empty_log() };
     let mut b = Harness::of(&state(1, 1, 1, &[1, 2]), 1, None, state_on_disk);
     let advance = b.fetched(2, 5, after(1));
     assert!(advance.visible_bytes > 0 && advance.stable_bytes > 0, "{advance:?}");
@@ -319,7 +323,7 @@ fn committing_recovered_records_wakes_readers() {
 
 #[test]
 fn sole_isr_member_commits_nothing_under_min_isr() {
-    let state_on_disk = super::LogState { log_end_offset: Offset::new(5), ..empty_log() };
+    let state_on_disk = LogState { log_end_offset: Offset::new(5), ..empty_log() };
     let b = Harness::of(&state(1, 1, 1, &[1]), 2, None, state_on_disk);
     assert_eq!(b.high_watermark(), 0);
 }
@@ -415,6 +419,7 @@ fn eligible_leader_replica_holds_back_every_kind_of_deletion() {
             partition_epoch: PartitionEpoch::new(0),
             eligible_leader_replicas: nodes(eligible),
             last_known_elr: Vec::new(),
+            losses: Default::default(),
         };
         for among in [Followers::Live, Followers::InSync] {
             assert_eq!(h.replica.low_watermark(among, Some(&partition), false).get(), expected);
@@ -451,4 +456,68 @@ fn a_leader_commits_nothing_during_a_move_while_there_is_an_elr() {
         b.change(&HostedPartition { has_eligible_replicas, ..growing(&[1]) });
         assert_eq!(b.high_watermark(), high_watermark);
     }
+}
+
+/// Returns a leader whose followers have just copied the first of four large batches, half a second after their write.
+fn leader_with_backlog() -> Harness {
+    let mut b = leader(&[1, 2, 3], 2);
+    Arc::make_mut(&mut b.replica.config.log).flush_scope = FlushScope::Everything;
+    for request in 1..=4 {
+        assert!(b.write_large_with_acks_1(request, after(0)), "followers that stand still start no pacing");
+    }
+
+    b.fetched(2, 1, after(500));
+    b.fetched(3, 1, after(500));
+    b
+}
+
+impl Harness {
+    /// Writes and flushes a batch of 1 MiB. Returns whether it is acknowledged.
+    fn write_large_with_acks_1(&mut self, request: u64, now: Now) -> bool {
+        let batch = CheckedBatch { bytes: Default::default(), summary: summary(1, None) };
+        let waiter = Waiter::Produce(ProduceSlot { request: RequestId(request), slot: 0 });
+        self.replica.append(batch, Acks::Leader, waiter, now, &mut self.done, &mut self.effects);
+
+        let (base, end) = self.write().unwrap();
+        self.appended_bytes(base, end, 1 << 20);
+        self.flushed(end);
+        !self.acked().is_empty()
+    }
+}
+
+#[test]
+fn acks_1_waits_for_followers_that_advance_but_are_far_behind() {
+    let mut b = leader_with_backlog();
+    assert!(!b.write_large_with_acks_1(5, after(600)));
+
+    b.fetched(2, 5, after(700));
+    b.fetched(3, 5, after(700));
+    assert_eq!(b.acked(), [(5, Ok(4))]);
+    assert!(b.write_large_with_acks_1(6, after(1600)), "the pacing ends with the backlog");
+}
+
+#[test]
+fn acks_1_does_not_wait_for_an_isr_that_cannot_commit() {
+    let mut b = leader_with_backlog();
+    assert!(!b.write_large_with_acks_1(5, after(600)));
+
+    b.changed(2, &[1], after(700));
+    assert_eq!(b.acked(), [(5, Ok(4))]);
+}
+
+#[test]
+fn a_leader_reports_a_pending_loss_once_with_the_offset_at_which_its_epoch_began() {
+    let mut partition = state(1, LEADER_EPOCH, 1, &[1]);
+    partition.losses.expect(LeaderEpoch::new(LEADER_EPOCH), LossCause::UncleanElection);
+    let mut b = Harness::of(&partition, 1, None, LogState { log_end_offset: Offset::new(7), ..empty_log() });
+    b.write_one(1);
+
+    let loss = b.replica.propose_isr(BrokerEpoch::new(1), after(0)).unwrap().loss.unwrap();
+    assert_eq!((loss.offset, loss.cause), (Offset::new(7), LossCause::UncleanElection));
+
+    // Apache Kafka's controller accepts the proposal without any change.
+    let partition_epoch = PartitionEpoch::new(1);
+    let unchanged = IsrOutcome::Changed { leader_epoch: loss.leader_epoch, partition_epoch, isr: nodes(&[1]) };
+    b.apply_outcome(1, &unchanged, after(1));
+    assert_eq!(b.proposed(after(2)), None);
 }

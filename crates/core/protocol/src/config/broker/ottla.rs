@@ -7,6 +7,9 @@ use crate::config::Owner::{Portable, ThisCluster};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf, OneOf, OneOfIgnoringCase};
+use crate::config::cost;
+use crate::config::topic::FLUSH_BEFORE_ACK;
+use crate::extension::loss::LOSSES_ACKNOWLEDGED;
 
 const PROTOCOLS: &[&str] = &["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
@@ -150,6 +153,27 @@ pub(super) const KEYS: &[Row] = &[
         Supported,
         "Maximum number of series that the node exports for each metric with a topic or group label. The metric \
          ottla_metrics_series_omitted counts the rest.",
+    ),
+    key(
+        FLUSH_BEFORE_ACK,
+        Boolean,
+        Some("true"),
+        Any,
+        ClusterWide(Portable, cost::FLUSH_BEFORE_ACK),
+        Supported,
+        "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \
+         in Apache Kafka, a power loss can take recent records and offset commits. A temporary node defaults to false. \
+         Default for the topic config of the same name.",
+    ),
+    key(
+        LOSSES_ACKNOWLEDGED,
+        Long,
+        Some("0"),
+        AtLeast(0),
+        ClusterWide(ThisCluster, Nothing),
+        Supported,
+        "The health check no longer reports the losses of records that were detected up to this time, in ms since the \
+         Unix epoch. Its remedy has the value to set. A later loss is reported whatever the value.",
     ),
     key(
         "ottla.offsets.topic.auto.replication.enable",

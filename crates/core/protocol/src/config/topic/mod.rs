@@ -14,11 +14,24 @@ use super::{ConfigKey, ConfigType, Cost, Owner, Status, Synonym, Unit, UpdateMod
 /// The valid values of `compression.type`.
 const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
 
+/// The topic config, and its broker default, that sets whether records are flushed before they are committed.
+pub const FLUSH_BEFORE_ACK: &str = "ottla.flush.before.ack";
+
 /// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 #[expect(clippy::indexing_slicing, reason = "evaluated at compile time")]
 pub const EXTENSIONS: &[ConfigKey] = &{
-    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 3];
+    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 4];
+    keys[schema_validation::KEYS.len() + 3] = key(
+        FLUSH_BEFORE_ACK,
+        Boolean,
+        "true",
+        Any,
+        (Portable, cost::FLUSH_BEFORE_ACK),
+        &[same(FLUSH_BEFORE_ACK)],
+        "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \
+         in Apache Kafka, a power loss can take recent records. Transactions are flushed in either case.",
+    );
     keys[schema_validation::KEYS.len() + 2] = restore::GENERATION_KEY;
     keys[schema_validation::KEYS.len()] = key(
         crate::balancer::MOVING_PARTITIONS,
@@ -122,7 +135,7 @@ pub const KEYS: &[ConfigKey] = &[
         (Portable, cost::FLUSH),
         &[same("log.flush.interval.messages")],
         "Number of unflushed records that triggers an fsync of a partition's log. 1 flushes before every \
-         acknowledgement.",
+         acknowledgement, even with acks=1. It only adds to the flushes of ottla.flush.before.ack.",
     ),
     key(
         "flush.ms",
@@ -131,7 +144,8 @@ pub const KEYS: &[ConfigKey] = &[
         AtLeast(0),
         (Portable, cost::FLUSH),
         &[same("log.flush.interval.ms"), same("log.flush.scheduler.interval.ms")],
-        "Maximum time that a record stays unflushed before an fsync. 0 flushes before every acknowledgement.",
+        "Maximum time that a record stays unflushed before an fsync. 0 flushes before every acknowledgement, even with \
+         acks=1. It only adds to the flushes of ottla.flush.before.ack.",
     ),
     key(
         "follower.replication.throttled.replicas",
@@ -403,7 +417,12 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
 /// Returns the topic config whose default is the dynamic broker property `name`.
 #[must_use]
 pub fn inheriting(name: &str) -> Option<&'static ConfigKey> {
-    KEYS.iter().find(|key| key.synonyms.first().is_some_and(|first| first.name == name))
+    all().find(|key| key.synonyms.first().is_some_and(|first| first.name == name))
+}
+
+/// Returns Apache Kafka's topic configs, and then Ottla's.
+pub fn all() -> impl Iterator<Item = &'static ConfigKey> {
+    KEYS.iter().chain(EXTENSIONS)
 }
 
 pub(super) const fn key(

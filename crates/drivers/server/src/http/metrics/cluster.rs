@@ -70,7 +70,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.controller:type=ControllerStats,name=LeaderElectionRateAndTimeMs"),
     counter(
         "ottla_unclean_leader_elections_total",
-        "Elections of a leader that may lack committed records, such as a partition's only replica after a crash; \
+        "Elections of a leader that was not in sync or eligible, such as a partition's only replica after a crash; \
          every node counts all of them",
         |s, out| out.value(s.metadata.partition_changes.unclean_elections),
     )

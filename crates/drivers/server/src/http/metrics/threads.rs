@@ -32,7 +32,7 @@ pub(super) const METRICS: &[Metric] = &[
     .labels(&["pool"]),
     histogram(
         "ottla_log_flush_duration_seconds",
-        "Duration of flushes for flush.messages, flush.ms and the metadata log; logs that share a journal count as one",
+        "Duration of flushes of records and of the metadata log; logs that share a journal count as one",
         |s, out| out.value(s.node.driver.flush_durations()),
     )
     .jmx("kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs"),

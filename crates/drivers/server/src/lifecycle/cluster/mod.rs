@@ -74,6 +74,7 @@ impl Cluster {
         for (key, value) in defaults.iter().chain(properties) {
             sources.put(key, *value, Origin::Flag("Cluster::start"));
         }
+        sources.mark_temporary();
 
         let first = resolve(&sources).map_err(NodeError::Settings)?;
         first.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));

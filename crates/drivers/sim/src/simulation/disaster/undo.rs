@@ -134,7 +134,7 @@ impl Disaster {
             name: name.into(),
             partitions: plan.topic.partitions.len().try_into().expect("the workload's topics are small"),
             replication_factor: 1,
-            configs: vec![(RESTORE_ID, plan.id(&self.clusters[at].id)), ("flush.messages", "1".to_owned())],
+            configs: vec![(RESTORE_ID, plan.id(&self.clusters[at].id))],
         };
         let request =
             CreateTopicsRequest { topics: vec![topic.to_wire()], timeout_ms: TIMEOUT_MS, ..Default::default() };

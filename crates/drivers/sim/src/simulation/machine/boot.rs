@@ -9,6 +9,7 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};
+use ottla_protocol::config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{Flushes, LogQueues};
@@ -49,7 +50,7 @@ impl Machine {
         };
 
         let config = match NodeConfig::from_properties(self.properties(manager.cluster_id())) {
-            Ok(config) => config,
+            Ok(config) => NodeConfig { is_temporary: self.plan.is_manual, ..config },
             Err(errors) => return startup_failure(format!("{errors:?}")),
         };
 
@@ -138,6 +139,10 @@ impl Machine {
             set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
             set("super.users", &format!("User:{ADMIN}"));
             set("allow.everyone.if.no.acl.found", "true");
+        }
+
+        if !self.plan.flushes_before_ack {
+            properties.entry(FLUSH_BEFORE_ACK.to_owned()).or_insert_with(|| "false".to_owned());
         }
 
         if self.plan.is_manual {

@@ -46,8 +46,8 @@ pub(super) struct Written(OrdSet<(String, i32, i64, Entry)>);
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     pub(super) recreated: OrdSet<&'static str>,
-    /// Whether a cluster has lost records that it had committed.
-    pub(super) has_lost_records: [bool; 2],
+    /// Whether the source has lost records that it had committed.
+    pub(super) has_source_lost_records: bool,
     pub(super) has_short_tombstones: bool,
     pub(super) replaced_copies: u32,
 }
@@ -113,7 +113,7 @@ impl Mirroring {
         let copied = self.read_commit(DESTINATION)?;
 
         // A source that loses its end, or the topic, can lose the group's offset too. The copy then keeps it.
-        let may_be_deleted = self.facts.has_lost_records[SOURCE] && original.is_none();
+        let may_be_deleted = self.facts.has_source_lost_records && original.is_none();
         if original != copied && !may_be_deleted {
             return Err(self.testbed.anomaly("wrong-copy", format_args!("the commit is {copied:?}, not {original:?}")));
         }
@@ -139,7 +139,7 @@ impl Mirroring {
 
         let Some((offset, output_end)) = self.read_commit(DESTINATION)? else { return Ok(()) };
         let end_of = |topic| self.read_log(DESTINATION, topic, 0).map_or(0, |log| log.offsets.end);
-        let has_same_output = !self.facts.has_lost_records[SOURCE] && self.facts.replaced_copies == 0;
+        let has_same_output = !self.facts.has_source_lost_records && self.facts.replaced_copies == 0;
         if offset > end_of(INPUT) || (has_same_output && output_end > end_of(OUTPUT)) {
             let detail = format!(
                 "the commit {offset} needs {output_end} offsets of output; the ends are {} and {}",
@@ -152,14 +152,13 @@ impl Mirroring {
     }
 
     pub(super) fn check_failure(&self, topic: &str, failure: &Failure) -> Checked {
-        let has_changed = self.facts.recreated.contains(topic) || self.facts.has_lost_records[SOURCE];
+        let has_changed = self.facts.recreated.contains(topic) || self.facts.has_source_lost_records;
         let is_excused = match failure {
             Failure::Recreated | Failure::Truncated { .. } | Failure::Overlap { .. } => has_changed,
             Failure::OvertakenByCompaction { .. } => topic == COMPACTED && self.facts.has_short_tombstones,
             Failure::Unrecognizable { .. } => has_changed || (topic == COMPACTED && self.testbed.hides_topic_ids),
             Failure::OpenTransactions { .. } => topic == TRIMMED,
-            Failure::UnknownOrigin { .. } => self.facts.has_lost_records[DESTINATION],
-            Failure::OldFormat { .. } => false,
+            Failure::UnknownOrigin { .. } | Failure::OldFormat { .. } => false,
         };
         if is_excused { Ok(()) } else { Err(self.testbed.anomaly("false-alarm", format_args!("{topic}: {failure}"))) }
     }

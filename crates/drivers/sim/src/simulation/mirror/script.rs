@@ -105,7 +105,7 @@ impl Mirroring {
         }
 
         self.testbed.log(format_args!("cut the power of cluster {at}"));
-        self.facts.has_lost_records[at] = true;
+        self.facts.has_source_lost_records |= at == SOURCE;
         let cluster = &mut self.testbed.clusters[at];
         cluster.crash_as(0, CrashKind::Power { reorders_dir_entries: false });
         cluster.queue.push(cluster.now + SECOND_US / 2, ScheduledEvent::Boot { machine: 0 });
@@ -219,7 +219,7 @@ impl Mirroring {
             match promotion {
                 Some(Ok(_)) => return self.settle().and_then(|()| self.check_equality()),
                 // A source that has lost its transaction state has transactions that never end.
-                Some(Err(error)) if self.facts.has_lost_records[SOURCE] && self.source_has_open_transaction()? => {
+                Some(Err(error)) if self.facts.has_source_lost_records && self.source_has_open_transaction()? => {
                     self.testbed.log(format_args!("give up after: {error}"));
                     return self.fail_over();
                 }
@@ -259,7 +259,7 @@ impl Mirroring {
 
     /// Compares while everything keeps running. Only a change behind the copy, which may not be noticed yet, can differ.
     fn check_verification(&mut self) -> Checked {
-        if self.facts.has_lost_records[SOURCE] || !self.random.chance(1, 2) {
+        if self.facts.has_source_lost_records || !self.random.chance(1, 2) {
             return Ok(());
         }
 

@@ -69,7 +69,11 @@ impl Testbed {
         queue.push(FAULT_INTERVAL_US, Scheduled::Fault);
 
         Self {
-            clusters: [new_cluster(&mut random, keeps_events), new_cluster(&mut random, keeps_events)],
+            // The source stands for Apache Kafka, which does not flush.
+            clusters: [
+                new_cluster(&mut random, false, keeps_events),
+                new_cluster(&mut random, seed.is_multiple_of(2), keeps_events),
+            ],
             transport: Rc::new(Transport::new(Random::stream(seed, "tasks"))),
             tasks: OrdMap::new(),
             queue,
@@ -309,7 +313,7 @@ impl Testbed {
     }
 }
 
-fn new_cluster(random: &mut Random, keeps_events: bool) -> Simulation {
+fn new_cluster(random: &mut Random, flushes_before_ack: bool, keeps_events: bool) -> Simulation {
     let machines = *random.pick(&[1, 3]);
     let mut properties = Properties::new();
     let mut set = |name: &str, value: &dyn ToString| properties.insert(name.to_owned(), value.to_string());
@@ -329,7 +333,8 @@ fn new_cluster(random: &mut Random, keeps_events: bool) -> Simulation {
     set("broker.session.timeout.ms", &1_500);
     set("replica.lag.time.max.ms", &1_500);
 
-    let mut cluster = Simulation::new(random.next(), Plan { keeps_events, ..Plan::in_disaster(machines, machines) });
+    let plan = Plan { flushes_before_ack, keeps_events, ..Plan::in_disaster(machines, machines) };
+    let mut cluster = Simulation::new(random.next(), plan);
     for machine in std::mem::take(&mut cluster.machines) {
         cluster.machines.push(machine.with_properties(properties.clone()));
     }

@@ -248,8 +248,8 @@ fn a_quiet_partition_with_future_timestamps_leaves_the_disk_and_then_causes_no_r
     let mut sim = Simulation::tiered(plan(1, &[]));
     sim.stop_clients();
     sim.produce(Timestamp::new(sim.wall() + 1_000_000));
+    sim.run_until("no record is local", |sim| sim.local_start() == sim.machines[0].end_of(sim.log()));
     sim.assert_caught_up();
-    assert_eq!(sim.local_start(), sim.machines[0].end_of(sim.log()));
     let requests = sim.tiering.bucket.store().requests;
     sim.run_for(5 * SECOND_US);
     assert_eq!(sim.tiering.bucket.store().requests, requests);
@@ -406,7 +406,7 @@ fn uploads_continue_after_another_broker_has_deleted_one_before_its_start_was_re
     sim.run_until("no upload is starting", |sim| started(sim).is_none());
     sim.run_until("an upload is starting", |sim| started(sim).is_some());
     // Until this follower has left the ISR, nothing is committed. Then all three records are, at once.
-    sim.crash_for((0..MACHINES).find(|at| !leaders.contains(at)).unwrap(), 4 * SECOND_US);
+    sim.pause_for((0..MACHINES).find(|at| !leaders.contains(at)).unwrap(), 4 * SECOND_US);
     let segment = started(&sim).unwrap();
     let timestamp = Timestamp::new(sim.wall());
     let mut batch = BatchBuilder::default();

@@ -57,6 +57,7 @@ pub fn admit(
                 ..Default::default()
             };
 
+            let known_loss = image.partition(located).map(|partition| partition.losses.latest()).unwrap_or_default();
             let value = OffsetCommitValue {
                 offset: partition.committed_offset,
                 // Drop the leader epoch if there is an expiry timestamp, since no record version stores both. Nothing
@@ -66,7 +67,7 @@ pub fn admit(
                 commit_timestamp: now.get(),
                 expire_timestamp,
                 topic_id: if expire_timestamp == -1 { located.topic_id } else { Default::default() },
-                ..Default::default()
+                unknown_tagged_fields: known_loss.to_fields(),
             };
             Ok(GroupRecord::OffsetCommit(key, Some(value)))
         };

@@ -9,6 +9,8 @@
 //! A partition without a committed offset is not an error. It gets offset -1, and the consumer applies
 //! `auto.offset.reset`. If the request sets `require_stable`, a partition with a pending transactional offset gets
 //! UNSTABLE_OFFSET_COMMIT. The consumer then retries (KIP-447).
+//!
+//! If the partition has lost records since a commit, the response has at most the offset of that loss (ADR 0044).
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -29,9 +31,8 @@ use crate::metadata::{Image, TopicIds, Viewer};
 
 const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 
-fn too_large_group_response(group: &OffsetFetchRequestGroup) -> OffsetFetchResponseGroup {
-    let error_code = ErrorCode::MessageTooLarge.code();
-    OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code, ..Default::default() }
+fn error_response(group: &OffsetFetchRequestGroup, code: ErrorCode) -> OffsetFetchResponseGroup {
+    OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code: code.code(), ..Default::default() }
 }
 
 /// Builds the response to a request. `offsets` looks up a group's offsets, returning `None` for an unknown group.
@@ -45,9 +46,17 @@ pub fn fetch_response<'a>(
     let require_stable = request.require_stable;
     let lists_uncommitted = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == LIST_UNCOMMITTED_TAG);
     let group_response = |group: &OffsetFetchRequestGroup| match offsets(group) {
-        Ok(offsets) if !reserve(group, version, image, offsets, &left) => too_large_group_response(group),
+        Ok(offsets) if !reserve(group, version, image, offsets, &left) => {
+            error_response(group, ErrorCode::MessageTooLarge)
+        }
         Ok(offsets) => {
             let mut topics = topics(group, version, image, offsets.unwrap_or(&Offsets::default()));
+            if let Some(offsets) = offsets
+                && let Err(code) = topics.iter_mut().try_for_each(|topic| limit_to_losses(topic, image, offsets))
+            {
+                return error_response(group, code);
+            }
+
             if let Some(offsets) = offsets.filter(|offsets| require_stable && offsets.has_open_transaction()) {
                 topics.iter_mut().for_each(|topic| withhold_unstable(topic, image, offsets));
             }
@@ -61,9 +70,7 @@ pub fn fetch_response<'a>(
 
             OffsetFetchResponseGroup { group_id: group.group_id.clone(), topics, ..Default::default() }
         }
-        Err(code) => {
-            OffsetFetchResponseGroup { group_id: group.group_id.clone(), error_code: code.code(), ..Default::default() }
-        }
+        Err(code) => error_response(group, code),
     };
 
     if version >= FIRST_VERSION_WITH_GROUPS {
@@ -76,6 +83,34 @@ pub fn fetch_response<'a>(
     let group = to_batched_group(request);
     let response = group_response(&group);
     single_group_offsets(&group, response, version)
+}
+
+/// Lowers the offsets that refer to lost records, so that the group reads the new records with those offsets.
+///
+/// # Errors
+/// COORDINATOR_LOAD_IN_PROGRESS, which every client retries, while a new leader has yet to report its loss.
+fn limit_to_losses(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets) -> Result<(), ErrorCode> {
+    let Some(known) = image.topics.by_id(topic.topic_id).or_else(|| image.topics.by_name(&topic.name)) else {
+        return Ok(());
+    };
+
+    for entry in topic.partitions.iter_mut().filter(|entry| entry.committed_offset > 0) {
+        let id = PartitionId::new(entry.partition_index);
+        let Some(partition) = known.partition(id) else { continue };
+        if image.awaits_loss_report(partition) {
+            return Err(ErrorCode::CoordinatorLoadInProgress);
+        }
+
+        if !partition.losses.reported().is_empty()
+            && let Some(committed) = offsets.get(&known.name, None, id)
+            && let Some(limit) = partition.losses.limit(committed.known_loss).filter(|limit| *limit < committed.offset)
+        {
+            entry.committed_offset = limit.get();
+            entry.committed_leader_epoch = -1;
+        }
+    }
+
+    Ok(())
 }
 
 /// Sets UNSTABLE_OFFSET_COMMIT on each partition that has a pending transactional offset, and clears its offset.

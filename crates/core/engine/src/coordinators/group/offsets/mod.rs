@@ -14,6 +14,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
@@ -44,12 +45,15 @@ pub struct Committed {
     pub record_offset: Offset,
     /// The topics that the committer also consumed, but in which the group had no offset.
     pub uncommitted_topics: TopicNames,
+    /// The partition's latest loss at the time of the commit.
+    pub known_loss: KnownLoss,
 }
 
 impl Committed {
     fn new(value: OffsetCommitValue, record_offset: Offset) -> Self {
         Self {
             uncommitted_topics: TopicNames::read(&value),
+            known_loss: KnownLoss::read(&value.unknown_tagged_fields),
             offset: Offset::new(value.offset),
             leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
             metadata: value.metadata,

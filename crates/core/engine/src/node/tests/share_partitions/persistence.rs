@@ -102,3 +102,25 @@ fn missing_state_is_reported() {
     assert_ne!(response(&mut m, id).responses[0].partitions[0].error_code, 0);
     assert!(m.take_events().contains(&"share.state.failed"));
 }
+
+#[test]
+fn the_records_that_take_the_offsets_of_lost_ones_are_delivered_once() {
+    let (mut m, log) = start(&[], &[]);
+    append(&mut m, 0, 2);
+    m.configure_topic("jobs", crate::config::topic::FLUSH_BEFORE_ACK, "false");
+    append(&mut m, 0, 4);
+
+    let mut member = Member::new(1, log);
+    assert_eq!(member.fetch(&mut m), [(0, 5, 1)]);
+    assert_eq!(member.ack(&mut m, &[(0, 2, ACCEPT), (4, 5, ACCEPT)]), ErrorCode::None);
+
+    m.cut_power();
+    m.configure_topic("jobs", crate::config::topic::FLUSH_BEFORE_ACK, "true");
+    append(&mut m, 0, 5);
+    let mut member = Member::new(1, log);
+    assert_eq!(member.fetch(&mut m), [(2, 6, 1)]);
+    assert_eq!(member.ack(&mut m, &[(2, 6, ACCEPT)]), ErrorCode::None);
+
+    m.restart();
+    assert_eq!(Member::new(1, log).fetch(&mut m), []);
+}

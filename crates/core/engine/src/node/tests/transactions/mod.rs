@@ -1,6 +1,7 @@
 //! Node-level tests of transactions, and the producer that drives them.
 
 mod coordinator;
+mod losses;
 mod offsets;
 mod recovery;
 mod writes;

@@ -126,6 +126,21 @@ impl Disk {
         AppendReport { base_offset, log_end_offset: self.end(), size_bytes, segment_base: Offset::ZERO, rolled: false }
     }
 
+    /// Keeps only the batches below `end`, and the state that follows from them.
+    pub(crate) fn lose_from(&mut self, end: Offset) {
+        let mut kept = core::mem::take(&mut self.log);
+        kept.retain(|batch| end_of(batch) <= end);
+        self.derived = DerivedStateWriter::default();
+        self.flushed = self.flushed.min(end);
+
+        for bytes in kept {
+            let header = *BatchView::parse(&bytes).unwrap().header();
+            let batch =
+                ottla_protocol::log::PendingBatch::parse(bytes, header.base_offset, header.leader_epoch.unwrap());
+            self.append(LogWrite { log: LogId::METADATA, batches: Vec::from_iter(batch), now: Default::default() });
+        }
+    }
+
     pub(crate) fn flush(&mut self, up_to: Offset) -> FlushReport {
         let up_to = up_to.min(self.end());
         self.flushed = self.flushed.max(up_to);
