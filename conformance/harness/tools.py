@@ -4,6 +4,8 @@ import json
 import re
 
 from . import topics
+from .cluster import replicas
+from .paths import wait_until
 from .scenarios import BASE_TIMESTAMP, digest
 
 MAX_LINE_LENGTH = 2000
@@ -364,6 +366,8 @@ def dump_log(s):
         "tools.dump", [batch(10, first=25 + 10 * i, producer=4001, sequence=10 * i, size=20_000) for i in range(11)]
     )
     directory = s.broker.data / "tools.dump-0"
+    # Ottla copies the last records from its journal to the segment once the partition is idle.
+    wait_until(lambda: replicas.has_whole_batch(directory, 125), "the active segment lacks its batch")
 
     def dump(file, *options):
         return s.tool("kafka-dump-log", "--files", directory / file, *options, server=False)

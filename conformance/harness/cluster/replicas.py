@@ -17,6 +17,12 @@ def batches(directory):
             position = end
 
 
+def has_whole_batch(directory, base_offset):
+    """Returns whether the segments have a batch up to its last byte. The node may still be writing it."""
+    data = dict(batches(directory)).get(base_offset, b"")
+    return len(data) >= HEADER.size and len(data) == 12 + HEADER.unpack_from(data)[1]
+
+
 def varint(data, position):
     value = shift = 0
     while True:
