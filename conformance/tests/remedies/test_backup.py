@@ -86,6 +86,8 @@ def test_remote_segment_is_lost_for_good(drill, store):
     lost, following, *_ = store.segments("events")
 
     lost.unlink()
+    # The broker could otherwise serve the records from its cache.
+    cluster.restart(cluster.nodes[0])
     with contextlib.closing(events.consumer()):
         problem = drill.expect("tiering_failing", saying=lost.stem)
 
