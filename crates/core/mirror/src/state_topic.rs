@@ -13,7 +13,7 @@ use ottla_protocol::extension::hidden::Chunk;
 use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchBuilder, Compression, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
-use serde::{Deserialize, Serialize};
+use ottla_protocol::versioned::{self, Unreadable, Versioned};
 
 use crate::client::{Client, FetchLimits, only};
 use crate::configs::new_topic;
@@ -31,20 +31,6 @@ const RECORDS_PER_TRIM: i64 = 100;
 /// The version of the state's format. Raise it with every new field, also in [`Settings`], because an earlier release
 /// would drop that field when it saves the state.
 const VERSION: u32 = 1;
-
-/// The field that every version of the state has.
-#[derive(Deserialize)]
-struct Header {
-    /// A state without this field has version 1.
-    version: Option<u32>,
-}
-
-#[derive(Serialize)]
-struct Versioned<'a> {
-    version: u32,
-    #[serde(flatten)]
-    state: &'a State,
-}
 
 /// Reads the state topic of a mirror, without disturbing its process.
 pub(crate) struct Reader<'a> {
@@ -248,24 +234,19 @@ impl<'a> Writer<'a> {
 }
 
 fn encode(state: &State, offset: Offset) -> Chunk {
-    let json = serde_json::to_vec(&Versioned { version: VERSION, state }).expect("all keys of a state are strings");
+    let json =
+        serde_json::to_vec(&Versioned { version: VERSION, content: state }).expect("all keys of a state are strings");
     let mut batch = BatchBuilder::new().base_offset(offset).compression(Compression::Lz4, None);
     batch.push(&NewRecord { timestamp: state.saved_at, key: None, value: Some(&json), headers: &[] });
     Chunk { offsets: offset..offset.next(), batches: batch.build() }
 }
 
 fn decode(name: &str, bytes: &[u8]) -> Result<State> {
-    let damaged = || Error::DamagedState(name.to_owned());
-    let json = first_value(bytes).ok_or_else(damaged)?;
-
-    let header: Header = serde_json::from_slice(&json).map_err(|_| damaged())?;
-    if let Some(version) = header.version
-        && version != VERSION
-    {
-        return Err(Error::UnknownStateVersion { name: name.to_owned(), version });
-    }
-
-    serde_json::from_slice(&json).map_err(|_| damaged())
+    let json = first_value(bytes).ok_or(Unreadable::Damaged);
+    json.and_then(|json| versioned::decode(&json, VERSION)).map_err(|error| match error {
+        Unreadable::UnknownVersion(version) => Error::UnknownStateVersion { name: name.to_owned(), version },
+        Unreadable::Damaged => Error::DamagedState(name.to_owned()),
+    })
 }
 
 fn first_value(bytes: &[u8]) -> Option<Vec<u8>> {

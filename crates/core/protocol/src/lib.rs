@@ -24,7 +24,7 @@
 //! - `extension` is all that Ottla adds to the protocol (ADR 0038), including the status of a broker (ADR 0040).
 //! - `memory` is the pool for client state (ADR 0033).
 //! - `health` defines under-replicated and under min ISR, and `activity` what brokers track for the lag monitor.
-//! - `random` is the seeded generator, and `coverage` counts rare branches.
+//! - `random` is the seeded generator, `coverage` counts rare branches, and `versioned` gives stored JSON a version.
 #![warn(missing_docs)]
 #![warn(clippy::indexing_slicing)]
 #![cfg_attr(test, allow(clippy::indexing_slicing, reason = "a test may panic"))]
@@ -57,6 +57,7 @@ mod response_errors;
 pub mod share_state;
 mod throttle;
 pub mod transaction;
+pub mod versioned;
 pub mod wire;
 
 pub use error_code::ErrorCode;

@@ -27,6 +27,7 @@ const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
   leader_rejoined: ["The group leader rejoined"],
   static_member_replaced: ["A static member was replaced"],
   group_too_large: ["The group is too large"],
+  records_lost: ["A partition may have lost records"],
   write_failed: ["Storing the group failed", "min-insync"],
   loaded: ["A coordinator loaded the group"],
 };

@@ -346,7 +346,7 @@ fn build_change_record(before: &Partition, next: &Partition) -> Option<Partition
         eligible_leader_replicas: changed(&before.eligible_leader_replicas, &next.eligible_leader_replicas),
         last_known_elr: changed(&before.last_known_elr, &next.last_known_elr),
         unknown_tagged_fields: if before.losses == next.losses { UnknownTags::NONE } else { next.losses.to_fields() },
-        ..unchanged.clone()
+        ..Default::default()
     };
     (record != unchanged).then_some(record)
 }

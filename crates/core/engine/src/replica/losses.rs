@@ -37,8 +37,9 @@ impl LossState {
 impl Replica {
     /// Notes whether a log that has just been opened may have lost its end.
     pub(crate) fn suspect_loss(&mut self, state: &LogState, is_after_crash: bool) {
-        let had_unflushed = is_after_crash && self.config.log.flush_scope == FlushScope::Essential;
-        let unflushed = had_unflushed.then_some(LossCause::Unflushed);
+        // A power loss can take the storage's marker too.
+        let was_unflushed = state.was_unflushed || self.config.log.flush_scope == FlushScope::Essential;
+        let unflushed = (is_after_crash && was_unflushed).then_some(LossCause::Unflushed);
         self.losses.suspicion = state.lost_below.map(LossCause::MissingRecords).or(unflushed);
     }
 

@@ -75,6 +75,7 @@ pub(crate) fn empty_log() -> LogState {
         kept_files: Vec::new(),
         needs_examination: false,
         lost_below: None,
+        was_unflushed: false,
     }
 }
 

@@ -53,7 +53,7 @@ impl Finding for LostRecords {
                 format!("Records may have been lost, because a replica that was not in sync was elected: {places}.")
             }
             LossCause::Unflushed => format!(
-                "Records may have been lost, because {} is not flushed and its in-sync replicas crashed: {places}.",
+                "Records may have been lost, because {} was not flushed and its in-sync replicas crashed: {places}.",
                 self.topic
             ),
         }

@@ -60,6 +60,8 @@ pub struct LogState {
     /// end offset and that point are missing. The device may have acknowledged flushes without performing them, or
     /// files may have been deleted by hand.
     pub lost_below: Option<Offset>,
+    /// Whether the latest records were committed without a flush, whatever the log's config says now.
+    pub was_unflushed: bool,
 }
 
 /// A batch to append, with the leader-assigned header fields that the CRC does not cover.

@@ -5,6 +5,8 @@ use super::Anomaly;
 use super::deliveries::Deliveries;
 use crate::history::{History, Verdict};
 
+const NAME: &str = "delivery-count";
+
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules else { return Vec::new() };
     let mut found = Vec::new();
@@ -21,12 +23,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 }
             };
 
-            if !(lowest..=highest.min(rules.delivery_limit)).contains(&delivery.count) {
+            let is_wrong = !(lowest..=highest.min(rules.delivery_limit)).contains(&delivery.count);
+            if history.is_wrong_unless_reused(NAME, is_wrong, tp, offset) {
                 let counts = Vec::from_iter(earlier.iter().map(|it| it.count));
                 let limit = rules.delivery_limit;
                 let detail =
                     format!("{tp}@{offset} had {delivery}, after the counts {counts:?} with the limit {limit}");
-                found.push(Anomaly { name: "delivery-count", detail });
+                found.push(Anomaly { name: NAME, detail });
             }
         }
     }

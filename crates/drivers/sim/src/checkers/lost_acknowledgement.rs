@@ -18,7 +18,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             delivery.confirmed().filter(|(_, verdict)| verdict.is_final()).map(move |(op, _)| (delivery, op))
         });
         let Some((finished, confirmation)) = outcomes.next() else { continue };
-        if let Some((_, second)) = outcomes.next() {
+        if let Some((_, second)) = outcomes.next()
+            && history.is_wrong_unless_reused(NAME, true, tp, offset)
+        {
             report(format!("{tp}@{offset} was finished twice: {confirmation}, and {second}"));
         }
 
@@ -32,7 +34,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 delivery.op.completed > finished.op.completed || delivery.leader_epoch > finished.leader_epoch
             };
 
-            if history.is_unexcused(NAME, is_late, Excuse::LeaderChange, |_| is_deposed) {
+            let is_wrong = history.is_wrong_unless_reused(NAME, is_late, tp, offset);
+            if history.is_unexcused(NAME, is_wrong, Excuse::LeaderChange, |_| is_deposed) {
                 report(format!("{tp}@{offset} had {delivery}, despite {confirmation}"));
             }
         }

@@ -10,7 +10,7 @@ use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::transactions::Transactions;
-use crate::history::{History, OpKind, Outcome};
+use crate::history::{Excuse, History, OpKind, Outcome};
 
 const NAME: &str = "lost-commit";
 
@@ -67,7 +67,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             _ => commits.iter().filter(may_be_returned).any(|it| it.offset == *returned),
         };
 
-        if !is_valid {
+        // The commit is lowered if the records before it were lost (ADR 0044).
+        let is_wrong = history.is_unexcused(NAME, !is_valid, Excuse::DroppedFsync, |circumstances| {
+            circumstances.has_loss(tp)
+                && commits.iter().filter(may_be_returned).any(|it| (0..it.offset).contains(returned))
+        });
+
+        if is_wrong {
             let last = commits.iter().rfind(|it| it.until < op.invoked).map(|it| it.offset);
             let detail = format!(
                 "at {} us, {group} fetched committed offset {returned} for {tp}, but the last acknowledged commit was \

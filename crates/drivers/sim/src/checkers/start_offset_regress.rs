@@ -15,7 +15,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let ShareOp::Describe { tp, start_offset, .. } = kind else { continue };
         let seen = seen.entry(tp).or_default();
         let highest = seen.iter().filter(|(at, _)| *at < op.invoked).map(|(_, offset)| *offset).fold(-1, i64::max);
-        if history.is_unexcused(NAME, *start_offset < highest, Excuse::LeaderChange, |circumstances| {
+        let is_wrong = history.is_wrong_unless_reused(NAME, *start_offset < highest, tp, highest - 1);
+        if history.is_unexcused(NAME, is_wrong, Excuse::LeaderChange, |circumstances| {
             circumstances.faults_during(op).any(|fault| fault == MachineFault::DeposedShareCoordinator)
         }) {
             let detail = format!("the start offset had reached {highest}: {op}");

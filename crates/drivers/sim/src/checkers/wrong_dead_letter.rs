@@ -31,7 +31,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let sources = history.incarnations_of(&named).map(|it| Tp { id: Some(it.id), ..named.clone() });
 
         let matches = |tp: &Tp| {
-            if !is_justified(letter, deliveries.get(tp, offset), rules) {
+            let deliveries = deliveries.get(tp, offset);
+            let is_accepted = deliveries.iter().flat_map(Delivery::confirmed).any(|(_, it)| it == Verdict::Accept);
+            if !is_justified(letter, deliveries, rules) || history.is_wrong_unless_reused(NAME, is_accepted, tp, offset)
+            {
                 return false;
             }
 
@@ -42,8 +45,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 None => !rules.copies_records || !is_retained(tp, offset),
                 Some(value) => rules.copies_records && original.map_or(value.is_ok(), |original| original == value),
             };
-            let is_wrong =
-                history.is_unexcused(NAME, !has_content, Excuse::DroppedFsync, |it| offset >= it.first_lost_offset(tp));
+            let is_wrong = history.is_wrong_unless_reused(NAME, !has_content, tp, offset);
             !history.is_unexcused(NAME, is_wrong, Excuse::UndoneDeletion, |_| {
                 letter.value.is_none() && was_briefly_deleted(history, tp, offset, u64::MAX)
             })
@@ -84,12 +86,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// Returns whether the deliveries of a record explain the letter's headers.
 fn is_justified(letter: &DeadLetter, deliveries: &[Delivery<'_>], rules: ShareRules) -> bool {
-    let is_accepted = deliveries.iter().flat_map(Delivery::confirmed).any(|(_, verdict)| verdict == Verdict::Accept);
     let mut last = deliveries.iter().filter(|it| letter.header("delivery.count").parse() == Ok(it.count));
     let has_cause = last.any(|delivery| match letter.header("message") {
         REJECTED => delivery.may_have(Verdict::Reject),
         EXHAUSTED => delivery.count == rules.delivery_limit,
         _ => false,
     });
-    has_cause && !is_accepted && letter.header("group") == SHARE_GROUP
+    has_cause && letter.header("group") == SHARE_GROUP
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, NodeId};
 use ottla_protocol::log::{DeletedPartition, DeletedTopic};
+use ottla_protocol::versioned::{self, Unreadable, Versioned};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;
@@ -17,20 +18,6 @@ pub(crate) const NAME: &str = "ottla.kept";
 const MAX_BYTES: u64 = 16 << 20;
 /// Raise it with any change that an earlier release must not ignore.
 const VERSION: u32 = 1;
-
-/// The field that every version of the file has.
-#[derive(Deserialize)]
-struct Header {
-    /// A file without this field has version 1.
-    version: Option<u32>,
-}
-
-#[derive(Serialize)]
-struct Versioned<'a> {
-    version: u32,
-    #[serde(flatten)]
-    file: &'a KeptFile,
-}
 
 /// The content of the file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -99,33 +86,24 @@ impl KeptFile {
     /// [`io::ErrorKind::InvalidData`] if the file is damaged, or has an unknown version.
     pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<Self>> {
         let Some(bytes) = read_file(disk, &dir.join(NAME), MAX_BYTES)? else { return Ok(None) };
-        let json = checksummed::verify(&bytes).ok_or_else(damaged)?;
-
-        let header: Header = serde_json::from_slice(json).map_err(|_| damaged())?;
-        if let Some(version) = header.version
-            && version != VERSION
-        {
-            return Err(unknown_version(version));
-        }
-
-        serde_json::from_slice(json).map(Some).map_err(|_| damaged())
+        let json = checksummed::verify(&bytes).ok_or(Unreadable::Damaged);
+        json.and_then(|json| versioned::decode(json, VERSION)).map(Some).map_err(explain)
     }
 
     /// Writes the file durably.
     pub(crate) fn write(&self, disk: &dyn Disk, dir: &Path) -> io::Result<()> {
-        let content = checksummed::encode(&Versioned { version: VERSION, file: self });
+        let content = checksummed::encode(&Versioned { version: VERSION, content: self });
         replace_file(disk, &dir.join(NAME), content.as_bytes())
     }
 }
 
-fn damaged() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the file is damaged")
-}
-
-fn unknown_version(version: u32) -> io::Error {
-    let reason = format!(
-        "the file has version {version}, which this release cannot read. Start the release that wrote it, and run \
-         `ottla backup now` before you roll back"
-    );
+fn explain(error: Unreadable) -> io::Error {
+    let reason = match error {
+        Unreadable::Damaged => "the file is damaged".to_owned(),
+        Unreadable::UnknownVersion(version) => format!(
+            "the file has version {version}, which this release cannot read. Start the release that wrote it, and run \
+             `ottla backup now` before you roll back"
+        ),
+    };
     io::Error::new(io::ErrorKind::InvalidData, reason)
 }

@@ -23,6 +23,9 @@ pub(crate) const QUORUM_STATE: &str = "quorum-state";
 /// An empty file in a partition directory whose transaction indexes and producer snapshots have to be rebuilt.
 pub(crate) const REBUILD_MARKER: &str = "ottla.rebuild";
 
+/// An empty file in a partition directory whose records are committed without a flush.
+pub(crate) const UNFLUSHED_MARKER: &str = "ottla.unflushed";
+
 /// The kind of a segment file, identified by its extension.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FileKind {

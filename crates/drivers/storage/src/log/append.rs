@@ -31,6 +31,7 @@ impl Log {
         let base_offset = write.batches.first().map_or(end, |batch| batch.base_offset);
         self.check_order(&write.batches, end)?;
         self.mark_modified();
+        self.mark_if_unflushed()?;
 
         let mut undo_point = None;
         match self.append_all(write, &mut undo_point) {

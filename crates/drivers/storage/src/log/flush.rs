@@ -69,10 +69,12 @@ impl Log {
     pub(crate) fn flush(&self, up_to: Offset) -> Result<Offset, StorageError> {
         let _flushing = self.flushing.read();
         let offsets = self.offsets();
-        if up_to <= offsets.recovery_point {
-            return Ok(offsets.recovery_point);
-        }
-        self.flush_to(offsets.recovery_point, offsets.end)
+        let is_durable = up_to <= offsets.recovery_point;
+        let flushed =
+            if is_durable { offsets.recovery_point } else { self.flush_to(offsets.recovery_point, offsets.end)? };
+
+        self.unmark_if_flushed()?;
+        Ok(flushed)
     }
 
     /// Returns whether syncing the journal is enough to flush this log.

@@ -9,7 +9,7 @@ use ottla_protocol::log::{LogId, StorageError};
 
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::bounds::{self, Bounds};
-use crate::files::names::{DELETED, FileKind, REBUILD_MARKER, parse_segment_file};
+use crate::files::names::{DELETED, FileKind, REBUILD_MARKER, UNFLUSHED_MARKER, parse_segment_file};
 use crate::segment::remove_if_exists;
 use crate::{Disk, FileMode, coverage};
 
@@ -21,6 +21,7 @@ pub(super) struct Listing {
     /// The base offsets of the segments that have a damage marker.
     pub(super) marked: OrdSet<Offset>,
     pub(super) has_rebuild_marker: bool,
+    pub(super) has_unflushed_marker: bool,
     /// The base offsets that have an index or a damage marker.
     indexed: OrdSet<Offset>,
     /// The highest base offset that had a `.deleted` file.
@@ -41,6 +42,7 @@ impl Listing {
         let mut listing = Self::default();
         for entry in disk.list(dir).context("list", dir)?.iter().filter(|entry| !entry.is_dir) {
             listing.has_rebuild_marker |= entry.name == REBUILD_MARKER;
+            listing.has_unflushed_marker |= entry.name == UNFLUSHED_MARKER;
             match parse_segment_file(&entry.name) {
                 Some((base, FileKind::Log, "")) => listing.bases.extend([base]),
                 Some((_, FileKind::ProducerSnapshot, "")) => {}

@@ -28,6 +28,7 @@ mod search;
 mod transaction_check;
 mod truncate;
 mod undo;
+mod unflushed;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -77,6 +78,8 @@ pub(crate) struct Log {
     epochs_file: DirtyTracker,
     /// Whether the log had a clean shutdown and was found unchanged when it was opened.
     was_closed_cleanly: bool,
+    /// See [`unflushed`].
+    has_unflushed_marker: AtomicBool,
     /// Whether the segments, the leader epochs or the producer state may have changed since the log was opened.
     is_modified: AtomicBool,
     /// Whether a segment has not rolled on time since the log was opened, because memory was short.

@@ -32,6 +32,8 @@ pub(crate) struct OpenedLog {
     pub(crate) kept_files: Vec<PathBuf>,
     /// The checkpointed recovery point, if the log ends below it. This means that flushed data was lost.
     pub(crate) lost_below: Option<Offset>,
+    /// Whether its latest records were committed without a flush.
+    pub(crate) was_unflushed: bool,
 }
 
 impl Log {
@@ -58,7 +60,14 @@ impl Log {
         let log =
             Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, Gaps::default());
         log.dir_entries.mark_dirty();
-        Ok(OpenedLog { log, created: true, truncated_bytes: 0, kept_files: Vec::new(), lost_below: None })
+        Ok(OpenedLog {
+            log,
+            created: true,
+            truncated_bytes: 0,
+            kept_files: Vec::new(),
+            lost_below: None,
+            was_unflushed: false,
+        })
     }
 
     /// Opens an existing log, recovering it if necessary.
@@ -81,6 +90,7 @@ impl Log {
         let gaps = recovered.gaps;
         let log = Self {
             was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
+            has_unflushed_marker: AtomicBool::new(listing.has_unflushed_marker),
             ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, gaps)
         };
 
@@ -109,6 +119,7 @@ impl Log {
             kept_files: recovered.kept_files,
             truncated_bytes: recovered.truncated_bytes,
             lost_below: recovered.lost_below,
+            was_unflushed: listing.has_unflushed_marker,
         })
     }
 
@@ -154,6 +165,7 @@ impl Log {
             dir_entries: DirtyTracker::default(),
             epochs_file: DirtyTracker::default(),
             was_closed_cleanly: false,
+            has_unflushed_marker: AtomicBool::new(false),
             is_modified: AtomicBool::new(false),
             has_postponed_roll: AtomicBool::new(false),
             gaps: Mutex::new(gaps),

@@ -164,6 +164,7 @@ impl LogManager {
             truncated_bytes: opened.truncated_bytes,
             kept_files: opened.kept_files.iter().map(|path| path.display().to_string()).collect(),
             lost_below: opened.lost_below,
+            was_unflushed: opened.was_unflushed,
             ..state_of(&log_dir, &log)
         };
 
@@ -380,5 +381,6 @@ pub(super) fn state_of(log_dir: &LogDir, log: &Log) -> LogState {
         kept_files: Vec::new(),
         needs_examination: log.needs_examination(),
         lost_below: None,
+        was_unflushed: false,
     }
 }

@@ -458,3 +458,19 @@ fn recovery_flushes_what_a_crashed_process_has_left_in_the_page_cache() {
         assert_eq!(open(&Harness::on(&disk).start(), config()).log_end_offset, at(1), "seed {seed}");
     }
 }
+
+#[test]
+fn a_log_remembers_that_it_was_not_flushed_until_it_is() {
+    let config = |flush_scope| LogConfig { flush_scope, ..LogConfig::default() };
+    let mut disk = MemDisk::new(0);
+    let node = Harness::on(&disk).start();
+    open(&node, config(FlushScope::Essential));
+    append(&node, vec![large(0, 100)]).unwrap();
+
+    for (scope, was_unflushed) in
+        [(FlushScope::Essential, true), (FlushScope::Everything, true), (FlushScope::Everything, false)]
+    {
+        disk = disk.crash(CrashKind::Process);
+        assert_eq!(open(&Harness::on(&disk).start(), config(scope)).was_unflushed, was_unflushed, "{scope:?}");
+    }
+}

@@ -10,6 +10,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey, ShareUpdateValue};
 use ottla_protocol::share_state::ShareStateRecord;
 use ottla_protocol::wire::EncodeError;
+use ottla_protocol::wire::UnknownTags;
 
 use super::batches::merge;
 use super::values::{StateBatch, batches_from_wire, batches_to_wire};
@@ -166,7 +167,6 @@ macro_rules! state_to_wire {
             delivery_complete_count: $state.header.delivery_complete_count,
             state_batches: batches_to_wire!($module, $state.batches),
             $($field: $more,)*
-            ..Default::default()
         }
     };
 }
@@ -186,7 +186,7 @@ impl Record for StateRecord {
                 ShareStateRecord::Snapshot(key_to_wire!(ShareSnapshotKey, self.key), Some(value))
             }
             Change::Update(state) => {
-                let value = state_to_wire!(share_update_value::ShareUpdateValue, state);
+                let value = state_to_wire!(share_update_value::ShareUpdateValue, state, unknown_tagged_fields: UnknownTags::NONE);
                 ShareStateRecord::Update(key_to_wire!(ShareUpdateKey, self.key), Some(value))
             }
             Change::Tombstone => ShareStateRecord::Snapshot(key_to_wire!(ShareSnapshotKey, self.key), None),

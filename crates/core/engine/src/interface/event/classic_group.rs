@@ -42,6 +42,8 @@ pub enum Trigger {
     WriteFailed,
     /// The group was loaded with more than `group.max.size` members.
     GroupTooLarge,
+    /// A member may have a position from before its partition lost records (ADR 0044).
+    RecordsLost,
 }
 
 /// A change in the group, reported as an event.

@@ -182,5 +182,6 @@ pub(crate) const fn trigger_name(trigger: Trigger) -> &'static str {
         Trigger::StaticMemberReplaced => "static_member_replaced",
         Trigger::WriteFailed => "write_failed",
         Trigger::GroupTooLarge => "group_too_large",
+        Trigger::RecordsLost => "records_lost",
     }
 }

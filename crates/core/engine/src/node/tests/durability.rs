@@ -13,7 +13,9 @@ use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
 
 use super::driver::{TestNode, batch, values};
-use super::groups::{code_of, commit, commit_of, committed, test_node};
+use super::groups::{
+    assign_all, code_of, commit, commit_of, committed, heartbeat, join_of, joined, stable_single_member, test_node,
+};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::config::topic::FLUSH_BEFORE_ACK;
 use crate::config::topic::restore::RESTORE_ID;
@@ -176,6 +178,36 @@ fn a_group_continues_where_the_lost_records_began() {
     commit(&mut m, "behind", 7);
     m.restart();
     assert_eq!((committed(&mut m, "readers"), committed(&mut m, "behind")), (Ok(2), Ok(7)));
+}
+
+#[test]
+fn a_member_that_may_not_have_noticed_a_loss_has_to_rejoin() {
+    let mut m = with_unflushed_records();
+    let (member_id, generation) = stable_single_member(&mut m);
+    let commit_as_member = |m: &mut TestNode, generation, offset, leader_epoch| {
+        let mut request = commit_of("readers", offset);
+        request.member_id.clone_from(&member_id);
+        request.generation_id_or_member_epoch = generation;
+        request.topics[0].partitions[0].committed_leader_epoch = leader_epoch;
+        code_of(&m.request(8, request))
+    };
+
+    m.cut_power();
+    write(&mut m, "orders", 6);
+    let epoch = m.leader_epoch("orders", 0).get();
+    assert_eq!(commit_as_member(&mut m, generation, 3, epoch), ErrorCode::None, "it has read a new record");
+    assert_eq!(commit_as_member(&mut m, generation, 2, -1), ErrorCode::None, "it is not beyond the loss");
+
+    for leader_epoch in [-1, epoch - 1] {
+        assert_eq!(commit_as_member(&mut m, generation, 5, leader_epoch), ErrorCode::IllegalGeneration);
+    }
+    assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::RebalanceInProgress);
+
+    m.advance(1);
+    let generation = joined(m.request(6, join_of(&member_id))).generation_id;
+    assign_all(&mut m, &member_id, generation);
+    assert_eq!(committed(&mut m, "readers"), Ok(2));
+    assert_eq!(commit_as_member(&mut m, generation, 8, -1), ErrorCode::None);
 }
 
 #[test]

@@ -131,6 +131,19 @@ fn a_commit_is_lost() {
     assert_eq!(check(&[commit(44, Outcome::Ok, 2)], -1), ["lost-commit"]);
 }
 
+#[test]
+fn a_commit_may_only_be_lowered_after_a_dropped_fsync() {
+    let check = |returned| {
+        let read = poll(0, 0, vec![record(0, 1), record(1, 2), record(2, 3)], 3);
+        let sent = send(0, Outcome::Unknown, &[1, 2, 3], None);
+        let operations = vec![sent, read, commit(20, Outcome::Ok, 2), committed(60, returned)];
+        anomalies_with_loss(history(operations, vec![record(0, 1)]), 1)
+    };
+
+    assert_eq!(check(1), [""; 0]);
+    assert_eq!([check(-1), check(3)], [["lost-commit"]; 2]);
+}
+
 /// Returns the anomaly names when `operation` is served by a machine that was deposed until time 40.
 fn anomalies_when_deposed(operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
     let log = LogId { topic_id: tp(0).id.unwrap(), partition: PartitionId::new(0) };

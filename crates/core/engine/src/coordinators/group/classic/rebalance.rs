@@ -48,6 +48,11 @@ impl ClassicGroup {
         self.try_complete_join(now, out);
     }
 
+    /// Starts a rebalance, after which the members fetch their offsets again.
+    pub fn on_records_lost(&mut self, now: Now, out: &mut Outcome) {
+        self.on_membership_changed(Trigger::RecordsLost, now, out);
+    }
+
     /// Fails every parked SyncGroup with `code`, and clears the assignments, which are valid for one generation only.
     pub(super) fn reject_syncs(&mut self, code: ErrorCode, now: Now, out: &mut Outcome) {
         for member in self.members.iter_mut() {

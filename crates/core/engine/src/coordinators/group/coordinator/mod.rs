@@ -13,6 +13,7 @@ mod consumer;
 mod expiry;
 mod group;
 mod lookups;
+mod losses;
 mod members;
 mod memory;
 mod modern;

@@ -96,6 +96,7 @@ impl Groups<'_> {
         if records.is_empty() {
             cx.respond(request.id, response.into());
         } else {
+            self.check_losses(body, &records, Cause::Request(request.id), cx)?;
             self.add_uncommitted_topics(Committer::Consumer(&request.origin), &body.group_id, &mut records);
             self.admit_offsets(&body.group_id, &records, request, cx)?;
             let completion = Completion::OffsetCommit(request.id, Box::new(response));

@@ -158,6 +158,7 @@ impl Groups<'_> {
             return Ok(());
         }
 
+        self.check_losses(&commit, &records, Cause::Request(request.id), cx)?;
         self.add_uncommitted_topics(Committer::Producer(&request.origin), &body.group_id, &mut records);
         self.admit_offsets(&body.group_id, &records, request, cx)?;
 

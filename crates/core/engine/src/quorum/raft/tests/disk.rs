@@ -101,6 +101,7 @@ impl Disk {
             kept_files: Vec::new(),
             needs_examination: false,
             lost_below: None,
+            was_unflushed: false,
         }
     }
 
