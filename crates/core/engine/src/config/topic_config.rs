@@ -147,7 +147,12 @@ impl TopicReader<'_> {
     }
 
     fn flush_scope(&self) -> FlushScope {
-        if self.boolean(topic::FLUSH_BEFORE_ACK) { FlushScope::Everything } else { FlushScope::Essential }
+        let flushes_each_append = self.integer("flush.messages") == 1 || self.integer("flush.ms") == 0;
+        if self.boolean(topic::FLUSH_BEFORE_ACK) || flushes_each_append {
+            FlushScope::Everything
+        } else {
+            FlushScope::Essential
+        }
     }
 
     fn tiering(&self) -> Tiering {

@@ -74,8 +74,7 @@ impl Source {
 
         match &mut record {
             GroupRecord::OffsetCommit(key, Some(value)) => {
-                let end =
-                    end_of(&key.topic, value.topic_id, key.partition, KnownLoss::read(&value.unknown_tagged_fields));
+                let end = end_of(&key.topic, value.topic_id, key.partition, KnownLoss::of_commit(value));
                 if value.offset <= end {
                     return None;
                 }

@@ -61,6 +61,7 @@ impl Finding for LostRecords {
 
     fn remedy(&self) -> Remedy {
         let advice = match self.cause {
+            _ if self.topic.starts_with("__") => "Expect applications to repeat the work whose progress was lost.",
             LossCause::MissingRecords(_) => "Have the producers send these records again.",
             LossCause::UncleanElection => "Have the producers send the records again that are missing.",
             LossCause::Unflushed => {

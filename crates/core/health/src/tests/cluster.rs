@@ -390,7 +390,7 @@ fn the_losses_of_a_topic_are_one_problem_that_one_command_clears() {
 
     let [problem] = &health.problems[..] else { panic!("{:?}", health.problems) };
     assert!(problem.sentence.ends_with("orders-0 from offset 7, orders-1 from offset 9."), "{}", problem.sentence);
-    assert_eq!(commands(problem), ["ottla config set ottla.losses.acknowledged.ms=9 --cluster"]);
+    assert_eq!(commands(problem), ["ottla config set ottla.losses.acknowledged.until=9 --cluster"]);
 }
 
 #[test]

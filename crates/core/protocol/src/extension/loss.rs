@@ -12,12 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use super::tags::{KNOWN_LOSS_TAG, LOSS_REPORT_TAG, LOSSES_TAG};
 use crate::ids::{LeaderEpoch, Offset, Timestamp};
+use crate::messages::OffsetCommitValue;
 use crate::wire::UnknownTags;
 
 /// The cluster config with the [`Loss::detected_at`] of the latest loss that an operator has seen.
-pub const LOSSES_ACKNOWLEDGED: &str = "ottla.losses.acknowledged.ms";
+pub const LOSSES_ACKNOWLEDGED: &str = "ottla.losses.acknowledged.until";
 
-/// The number of losses that a partition keeps apart. Beyond it, the oldest are merged.
+/// The number of losses that a partition keeps apart. Beyond it, the closest two are merged.
 const MAX_LOSSES: usize = 16;
 
 /// Why a leader's log may lack committed records, from the weakest evidence to the strongest.
@@ -93,6 +94,13 @@ impl KnownLoss {
         Self(bytes.map(|bytes| LeaderEpoch::new(i32::from_be_bytes(*bytes))))
     }
 
+    /// Returns the losses that an offset commit takes into account. Its leader epoch tells that exactly, also if the
+    /// commit arrived late, or was stored by a coordinator that knows no losses.
+    #[must_use]
+    pub fn of_commit(commit: &OffsetCommitValue) -> Self {
+        Self(LeaderEpoch::from_wire(commit.leader_epoch).or_else(|| Self::read(&commit.unknown_tagged_fields).0))
+    }
+
     /// Returns the fields for a position's record.
     #[must_use]
     pub fn to_fields(self) -> UnknownTags {
@@ -162,12 +170,8 @@ impl Losses {
         reported.retain(|earlier| !loss.covers(earlier));
         reported.push(loss);
 
-        // A group that has not committed since the merged losses then repeats records, but skips none.
         if reported.len() > MAX_LOSSES {
-            let oldest = reported.remove(0);
-            if let Some(next) = reported.first_mut() {
-                next.offset = next.offset.min(oldest.offset);
-            }
+            merge_closest(reported);
         }
     }
 
@@ -194,6 +198,18 @@ impl Losses {
 
     fn history(&mut self) -> &mut History {
         Arc::make_mut(self.0.get_or_insert_default())
+    }
+}
+
+/// Moves a loss to the offset of its predecessor. A position from between the two then repeats records, but skips none.
+fn merge_closest(losses: &mut Vec<Loss>) {
+    let pairs = losses.iter().zip(losses.iter().skip(1)).enumerate();
+    let closest = pairs.min_by_key(|(_, (earlier, later))| earlier.offset.get().abs_diff(later.offset.get()));
+    let Some((index, _)) = closest else { return };
+
+    let earlier = losses.remove(index);
+    if let Some(later) = losses.get_mut(index) {
+        later.offset = later.offset.min(earlier.offset);
     }
 }
 
@@ -238,6 +254,18 @@ mod tests {
 
         assert!(losses.may_have_lost_transactions_after(Offset::new(4)));
         assert!(!losses.may_have_lost_transactions_after(Offset::new(5)));
+    }
+
+    #[test]
+    fn many_crashes_move_an_idle_position_back_as_little_as_possible() {
+        let mut losses = Losses::default();
+        losses.add(loss(1, 10, LossCause::Unflushed));
+        let known = losses.latest();
+
+        for epoch in 2..100 {
+            losses.add(loss(epoch, 1000 + i64::from(epoch), LossCause::Unflushed));
+        }
+        assert_eq!(losses.limit(known), Some(Offset::new(1002)));
     }
 
     proptest! {

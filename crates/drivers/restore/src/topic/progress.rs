@@ -132,7 +132,7 @@ impl<'a> Replay<'a> {
                 let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
                 let has_topic_id = value.as_ref().is_some_and(|it| !it.topic_id.is_zero());
                 let commit = value.and_then(|value| {
-                    let known = KnownLoss::read(&value.unknown_tagged_fields);
+                    let known = KnownLoss::of_commit(&value);
                     commit(limit_to_losses(self.topic, key.partition, value.offset, known), value.metadata)
                 });
                 Some(Change { key: (key.group, key.partition), commit, has_topic_id })

@@ -181,6 +181,31 @@ fn a_group_continues_where_the_lost_records_began() {
 }
 
 #[test]
+fn a_late_commit_is_limited_if_its_leader_epoch_is_from_before_the_loss() {
+    let mut m = with_unflushed_records();
+    let old_epoch = m.leader_epoch("orders", 0).get();
+    m.cut_power();
+    write(&mut m, "orders", 6);
+
+    for (leader_epoch, expected) in [(old_epoch, 2), (m.leader_epoch("orders", 0).get(), 5)] {
+        let mut request = commit_of("readers", 5);
+        request.topics[0].partitions[0].committed_leader_epoch = leader_epoch;
+        m.request(8, request);
+        assert_eq!(committed(&mut m, "readers"), Ok(expected));
+    }
+}
+
+#[test]
+fn a_crash_is_no_loss_if_kafkas_settings_flush_each_append() {
+    for setting in [("flush.messages", "1"), ("flush.ms", "0")] {
+        let mut m = with_unflushed_records();
+        m.configure_topic("orders", setting.0, setting.1);
+        m.cut_power();
+        assert_eq!((losses(&m), visible(&mut m)), (vec![], 5));
+    }
+}
+
+#[test]
 fn a_member_that_may_not_have_noticed_a_loss_has_to_rejoin() {
     let mut m = with_unflushed_records();
     let (member_id, generation) = stable_single_member(&mut m);

@@ -6,7 +6,7 @@ use crate::config::Cost::Nothing;
 use crate::config::Owner::{Portable, ThisCluster};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
-use crate::config::Validator::{Any, AtLeast, ListOf, OneOf, OneOfIgnoringCase};
+use crate::config::Validator::{Any, AtLeast, Between, ListOf, OneOf, OneOfIgnoringCase};
 use crate::config::cost;
 use crate::config::topic::FLUSH_BEFORE_ACK;
 use crate::extension::loss::LOSSES_ACKNOWLEDGED;
@@ -169,7 +169,8 @@ pub(super) const KEYS: &[Row] = &[
         LOSSES_ACKNOWLEDGED,
         Long,
         Some("0"),
-        AtLeast(0),
+        // A later loss needs a later time.
+        Between(0, i64::MAX - 1),
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "The health check no longer reports the losses of records that were detected up to this time, in ms since the \

@@ -53,7 +53,7 @@ impl Committed {
     fn new(value: OffsetCommitValue, record_offset: Offset) -> Self {
         Self {
             uncommitted_topics: TopicNames::read(&value),
-            known_loss: KnownLoss::read(&value.unknown_tagged_fields),
+            known_loss: KnownLoss::of_commit(&value),
             offset: Offset::new(value.offset),
             leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
             metadata: value.metadata,
