@@ -425,8 +425,8 @@ impl History {
         self.exempts(check, Excuse::DroppedFsync, |it| it.is_invalidated(tp, offset, observed_at))
     }
 
-    /// Returns whether an operation is wrong, unless a dropped fsync may have given `offset` to a second record. A group
-    /// must then get that record too.
+    /// Returns whether an operation is wrong, unless a dropped fsync may have given `offset` to a second record. A
+    /// group must then get that record too.
     #[must_use]
     pub fn is_wrong_unless_reused(&self, check: &'static str, is_wrong: bool, tp: &Tp, offset: i64) -> bool {
         self.is_unexcused(check, is_wrong, Excuse::DroppedFsync, |it| offset >= it.first_lost_offset(tp))

@@ -172,7 +172,8 @@ impl Finding for OffsetsBeyondEnd {
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "A group's offset is beyond the end of the log, because a client has committed too large an \
         offset, such as one that it had read before records were lost. A consumer that starts applies \
-        `auto.offset.reset`. But once the log has grown to that offset, the group silently skips the records before it.";
+        `auto.offset.reset`. But once the log has grown to that offset, the group silently skips the records before \
+        it.";
     const LESSON: Option<&str> = Some("explore/run/unclean-election");
 
     fn subjects(&self) -> Vec<Subject> {

@@ -186,7 +186,11 @@ impl Record for StateRecord {
                 ShareStateRecord::Snapshot(key_to_wire!(ShareSnapshotKey, self.key), Some(value))
             }
             Change::Update(state) => {
-                let value = state_to_wire!(share_update_value::ShareUpdateValue, state, unknown_tagged_fields: UnknownTags::NONE);
+                let value = state_to_wire!(
+                    share_update_value::ShareUpdateValue,
+                    state,
+                    unknown_tagged_fields: UnknownTags::NONE
+                );
                 ShareStateRecord::Update(key_to_wire!(ShareUpdateKey, self.key), Some(value))
             }
             Change::Tombstone => ShareStateRecord::Snapshot(key_to_wire!(ShareSnapshotKey, self.key), None),

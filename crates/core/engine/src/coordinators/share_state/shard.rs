@@ -263,8 +263,8 @@ impl SharePartitions<'_> {
         }
     }
 
-    /// Returns a snapshot without the deliveries of lost records, if the partition has had a loss that `header` does not
-    /// know of (ADR 0044).
+    /// Returns a snapshot without the deliveries of lost records, if the partition has had a loss that `header` does
+    /// not know of (ADR 0044).
     fn apply_losses(
         &self,
         key: &SharePartitionKey,

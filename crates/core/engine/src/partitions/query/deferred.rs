@@ -1,7 +1,7 @@
 //! Holds a ListOffsets request back until the records that `acks=1` has acknowledged are flushed.
 //!
-//! With one replica, Apache Kafka's end offset includes every acknowledged record, and programs rely on that. Here such a
-//! record is committed one flush after its acknowledgement (ADR 0043).
+//! With one replica, Apache Kafka's end offset includes every acknowledged record, and programs rely on that. Here such
+//! a record is committed one flush after its acknowledgement (ADR 0043).
 
 use alloc::string::String;
 use alloc::vec::Vec;
