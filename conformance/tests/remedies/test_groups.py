@@ -36,6 +36,7 @@ def await_done(reader, count):
 
 
 @pytest.mark.provokes("stopped_groups")
+@pytest.mark.soak
 def test_stopped_group_has_unread_records_where_it_never_committed(drill):
     cluster = drill.start()
     create_orders(cluster, "abandoned", partitions=2)

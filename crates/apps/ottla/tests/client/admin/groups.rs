@@ -74,7 +74,7 @@ async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_delet
         cluster.run(&format!("group seek {group} --to @latest --yes")).failure(exit::CONFLICT);
         cluster.run(&format!("group delete {group} --yes")).failure(exit::CONFLICT);
         consumer.close().await.unwrap();
-        let explanation = cluster.run(&format!("group explain {group}")).success();
+        let explanation = cluster.run(&format!("group explain {group} --observe 1s")).success();
         assert!(explanation.contains("is 1 record behind") && explanation.contains("no_members"), "{explanation}");
     }
 }
