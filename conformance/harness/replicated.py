@@ -39,10 +39,8 @@ class ReplicatedBroker:
         shared = {
             **brokers.SETTINGS,
             "ottla.cluster.id": brokers.new_cluster_id(),
-            # Disable these up front. Otherwise, the controller would disable them with dynamic configs when the harness
-            # assigns the replicas of the coordinators' topics, and those configs would change a case's output.
-            "ottla.offsets.topic.auto.replication.enable": "false",
-            "ottla.transaction.state.log.auto.replication.enable": "false",
+            # The harness places every replica itself.
+            "ottla.balancer.mode": "off",
         }
         for node in self.nodes:
             node.configure(shared | node.role_properties(self.nodes, self.nodes))

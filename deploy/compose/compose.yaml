@@ -31,9 +31,6 @@ x-settings: &settings
   OTTLA_HTTP_LISTENER: ":9080"
   # Allow anonymous writes: anyone who can reach the console can already reach the unsecured Kafka ports.
   OTTLA_CONSOLE_ANONYMOUS_ACCESS: write
-  OTTLA_DEFAULT_REPLICATION_FACTOR: "3"
-  OTTLA_MIN_INSYNC_REPLICAS: "2"
-  OTTLA_BALANCER_MODE: "on"
 
 services:
   ottla-1:

@@ -12,6 +12,8 @@ from ..paths import free_port, run, wait_until
 
 SETTINGS = {
     "controller.quorum.election.timeout.ms": 500,
+    # A drill checks the remedy, which self-healing would otherwise apply first.
+    "ottla.balancer.mode": "recommend",
     "ottla.group.lag.interval.ms": 1000,
     "ottla.registry.listener": "127.0.0.1:0",
     "transaction.state.log.num.partitions": 1,

@@ -107,6 +107,16 @@ def test_cluster_is_too_small_for_min_isr(drill):
 
 
 @pytest.mark.soak
+@pytest.mark.provokes("old_defaults")
+def test_cluster_has_the_old_defaults(drill):
+    cluster = drill.start(3, {"ottla.auto.replication.enable": "false"})
+    cluster.ottla("config", "unset", "--cluster", "ottla.auto.replication.enable")
+
+    drill.follow(drill.expect("old_defaults"), RUN)
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
 @pytest.mark.provokes("misplaced_leaders")
 def test_restarted_broker_leads_nothing(drill):
     cluster = drill.start(3, {"auto.leader.rebalance.enable": "false"})

@@ -13,7 +13,7 @@ from harness.tiering.terminal import TIMEOUT, Terminal
 
 pytestmark = [pytest.mark.tiering, pytest.mark.soak, pytest.mark.needs("java", "mvn")]
 
-START = "ottla start --config server.properties --data /var/lib/ottla --controller-port 9093"
+START = "ottla start --config server.properties --data /var/lib/ottla"
 SETTINGS = """
 ottla.remote.storage.url={store}
 default.replication.factor=2

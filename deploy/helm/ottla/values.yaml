@@ -13,10 +13,7 @@ clusterId: ""
 clusterDomain: cluster.local
 
 # Properties for all nodes. They override the chart's own. A change restarts the nodes one at a time.
-config:
-  default.replication.factor: 3
-  min.insync.replicas: 2
-  ottla.balancer.mode: "on"
+config: {}
 # Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
 envFrom: []
 

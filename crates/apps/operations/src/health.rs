@@ -139,6 +139,8 @@ impl Facts {
         self.snapshot.statuses = self.snapshot.brokers.keys().map(|node| (*node, status.broker(node.get()))).collect();
         self.snapshot.maintenance = status.maintenance.iter().copied().map(NodeId::new).collect();
         self.snapshot.removals = status.decommissioning.iter().copied().map(NodeId::new).collect();
+        self.snapshot.has_old_defaults = status.has_old_defaults && status.pause.is_none();
+        self.snapshot.is_growing = status.is_growing && status.pause.is_none();
         if status.mode != BalancerMode::Off && self.snapshot.brokers.len() > 1 {
             let plan = Recommendation::plan(admin, metadata, &reassignments, status).await;
             self.snapshot.healing = Healing {

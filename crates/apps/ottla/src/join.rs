@@ -2,6 +2,8 @@
 
 pub(crate) mod defaults;
 pub(crate) mod hint;
+pub(crate) mod implicit_controller;
+pub(crate) mod lost_disk;
 pub(crate) mod marker;
 pub(crate) mod saved_controllers;
 
@@ -24,12 +26,17 @@ const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
 /// Logged while no `--join` node is available.
 const NO_NODE_ADVICE: &str = "Check --join; that node responds only when a majority of the controllers is running";
 
-/// Queries the `--join` nodes and returns the configuration for a member of their cluster.
+/// Queries the `--join` nodes and returns the configuration for a member of their cluster. The node gets the
+/// `implicit` controller listener, if any, unless that cluster's operator chooses the controllers.
 ///
 /// # Errors
 /// Fails if this node cannot join the cluster. Also fails if the `--join` nodes cannot describe the cluster, unless
 /// this node is restarting and can fall back to the controllers known from its previous run.
-pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> anyhow::Result<NodeConfig> {
+pub(crate) async fn complete_config(
+    mut sources: Sources,
+    node: &NodeConfig,
+    implicit: Option<Listener>,
+) -> anyhow::Result<NodeConfig> {
     if let Some(own) = node.quorum.bootstrap.iter().find(|named| is_own_address(&named.host, named.port, node)) {
         bail!(
             "--join points to this node's own address, {own}. Start the first node of a cluster without --join, and \
@@ -55,7 +62,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let saved = saved_controllers::read(node);
     let connectors = Connectors::new(&with_saved_overrides(node)?)?;
 
-    let knows_controllers = has_joined_before && (node.is_controller || saved.is_some());
+    let knows_controllers = has_joined_before && (node.is_controller || saved.is_some() || implicit.is_some());
     let previous_owner = if knows_controllers { owner.as_ref() } else { None };
     let cluster = match previous_owner {
         None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
@@ -65,8 +72,11 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
             // quorum.
             Err(error) => {
                 tracing::info!("{error}; starting with the controllers known from the previous run");
+                // Only a node that has run without the controller role has saved the controllers.
                 if let Some(saved) = saved {
                     sources.put("controller.quorum.bootstrap.servers", saved, FLAG);
+                } else if let Some(listener) = implicit {
+                    implicit_controller::add(listener, node, &mut sources);
                 }
 
                 if !is_id_configured {
@@ -80,9 +90,15 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
             }
         },
     };
-    apply_cluster_settings(&cluster, owner.as_ref(), node, &mut sources)?;
 
-    let node = resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node;
+    if let Some(listener) = implicit
+        && needs_controller_role(&cluster, node_id(&cluster, owner.as_ref(), node, &sources)?)
+    {
+        implicit_controller::add(listener, node, &mut sources);
+    }
+    apply_cluster_settings(&cluster, owner.as_ref(), &resolve_node(&sources)?, &mut sources)?;
+
+    let node = resolve_node(&sources)?;
     // A node that was rejected at its first attempt may have fetched the metadata log, but has never registered.
     let is_new = !has_joined_before || (node.is_broker && !cluster.brokers.contains_key(&node.node_id.get()));
     let is_compared = defaults::adopt(&connectors, &cluster, &node, is_new).await?;
@@ -100,6 +116,30 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
 
     tracing::info!(cluster_id = cluster.id, node_id = node.node_id.get(), "Joining cluster");
     Ok(node)
+}
+
+/// Returns whether a node whose role is open becomes a controller. It stays a broker beside dedicated controllers, and
+/// beside those of Apache Kafka.
+fn needs_controller_role(cluster: &Cluster, node_id: i32) -> bool {
+    let has_dedicated_controller = cluster.controller_ids.iter().any(|id| !cluster.brokers.contains_key(id));
+    cluster.has_auto_replication && (!has_dedicated_controller || cluster.controller_ids.contains(&node_id))
+}
+
+fn resolve_node(sources: &Sources) -> anyhow::Result<NodeConfig> {
+    Ok(resolve(sources).map_err(|errors| anyhow!(errors.join("; ")))?.node)
+}
+
+/// Adjusts the configuration of a node that has joined its cluster earlier, and now starts without `--join`.
+pub(crate) fn resume_membership(node: &mut NodeConfig) {
+    node.quorum.sole_voter = SoleVoter::IfRecorded;
+    if !node.has_implicit_controller {
+        node.quorum.auto_join.get_or_insert(true);
+    }
+}
+
+/// Returns the log directories, and the one for the metadata log.
+pub(crate) fn all_log_dirs(node: &NodeConfig) -> Vec<String> {
+    [node.log_dirs.as_slice(), std::slice::from_ref(&node.metadata_log_dir)].concat()
 }
 
 /// Re-executes the process so that it picks a new node id. This is needed when another joining node has registered the
@@ -253,6 +293,7 @@ mod tests {
             controller_ids: [4].into(),
             brokers: [].into(),
             node_ids: Some([1, 2, 4].into()),
+            has_auto_replication: true,
             is_remote: false,
         };
         cluster.controllers[0].port = 9093;

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::anyhow;
 use ottla_server::config::{
-    NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
+    Listener, NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
 };
 use ottla_server::join::log_dir_owner;
 
+use crate::join::implicit_controller;
 use crate::start_args::StartArgs;
 use crate::{join, secure, test_mode};
 
@@ -49,8 +50,17 @@ fn with_data(mut sources: Sources, data: Option<&PathBuf>) -> Sources {
     sources
 }
 
-/// Returns the raw configuration sources and the settings resolved from them, or a list of configuration errors.
-pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources, Settings), Vec<String>> {
+/// The configuration of `ottla start`.
+pub(crate) struct Configured {
+    pub(crate) sources: Sources,
+    /// What `sources` resolve to.
+    pub(crate) settings: Settings,
+    /// The controller listener that `--join` may add, depending on the cluster.
+    pub(crate) implicit_controller: Option<Listener>,
+}
+
+/// Returns the configuration, or a list of errors.
+pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<Configured, Vec<String>> {
     args.check_test_mode().map_err(|error| vec![error.to_owned()])?;
     let sources = configured(args.config.as_ref(), &args.settings)?;
     if args.test {
@@ -59,7 +69,18 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         tracing::warn!("Ignoring {}, which needs --test or OTTLA_TEST_MODE=true", test_mode::CREATE_TOPICS);
     }
 
-    let mut sources = with_data(sources, data);
+    let is_role_open = implicit_controller::is_role_open(args, &sources);
+    let (mut sources, mut settings) = apply_flags(args, with_data(sources, data))?;
+    let mut listener = if is_role_open { implicit_controller::listener(args, &sources, &settings.node) } else { None };
+    if let Some(listener) = listener.take_if(|_| args.join.is_empty()) {
+        implicit_controller::add(listener, &settings.node, &mut sources);
+        settings = resolve(&sources)?;
+    }
+
+    Ok(Configured { sources, settings, implicit_controller: listener })
+}
+
+fn apply_flags(args: &StartArgs, mut sources: Sources) -> Result<(Sources, Settings), Vec<String>> {
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
         sources.take("controller.quorum.voters");
@@ -70,7 +91,8 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         }
 
         // A controller started with --join becomes a voter, unless it is meant to be a spare.
-        if sources.get("controller.quorum.auto.join.enable").is_none() {
+        let is_controller = sources.get("process.roles").is_some_and(|roles| roles.value.contains("controller"));
+        if is_controller && sources.get("controller.quorum.auto.join.enable").is_none() {
             sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
         }
         sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));

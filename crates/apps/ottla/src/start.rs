@@ -3,13 +3,13 @@
 use std::io::{ErrorKind, Write as _, stderr};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::slice;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use ottla_console::Console;
 use ottla_operations::contents::Contents;
-use ottla_server::config::{NodeConfig, Settings, SoleVoter, Sources, resolve};
+use ottla_server::config::{Listener, NodeConfig, Settings, Sources, resolve};
+use ottla_server::join::Claim as ClusterClaim;
 use ottla_server::{ListenError, NodeError, RunningNode, cluster_configs, remove_temp_dir, temp_data_dir};
 use rustix::process::getppid;
 
@@ -17,7 +17,9 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::banner::Banner;
 use crate::demo::Demo;
+use crate::join::lost_disk;
 use crate::secure::{self, Secure};
+use crate::settings::Configured;
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
 use crate::test_mode::{self, Claim};
@@ -30,6 +32,8 @@ const EXIT_SETTINGS: u8 = 2;
 struct Plan {
     sources: Sources,
     settings: Settings,
+    /// The controller listener that `--join` may add.
+    implicit_controller: Option<Listener>,
     secure: Option<Secure>,
     /// What to create in test mode.
     contents: Option<Contents>,
@@ -110,8 +114,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         return run_cluster(&runtime, signals, args, &plan, count, started_at);
     }
 
-    let node = &plan.settings.node;
-    let log_dirs = [node.log_dirs.as_slice(), slice::from_ref(&node.metadata_log_dir)].concat();
+    let log_dirs = join::all_log_dirs(&plan.settings.node);
     let result = runtime.block_on(run_node(signals, args, plan, started_at));
 
     // Do not wait for a host name lookup that Ctrl-C has interrupted.
@@ -140,17 +143,18 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
 /// Reads the settings and, with `--secure`, completes them with the node's credentials.
 async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<String>> {
     let describe = |error: anyhow::Error| vec![format!("{error:#}")];
-    let (mut sources, settings) = settings::read(args, data)?;
+    let Configured { mut sources, settings, implicit_controller } = settings::read(args, data)?;
     disk_wait::for_log_dirs(&settings.node).await;
+    lost_disk::check_not_barred(&settings.node).map_err(describe)?;
 
     let contents = args.test.then(|| test_mode::read_contents(args)).transpose().map_err(|error| vec![error])?;
     if !args.secure.is_enabled {
         secure::marker::check_absent(&settings.node).map_err(describe)?;
-        return Ok(Plan { sources, settings, secure: None, contents });
+        return Ok(Plan { sources, settings, implicit_controller, secure: None, contents });
     }
 
     let secure = Secure::prepare(args, &settings.node, &mut sources).await.map_err(describe)?;
-    Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure), contents })
+    Ok(Plan { settings: resolve(&sources)?, sources, implicit_controller, secure: Some(secure), contents })
 }
 
 /// Runs an in-process cluster of `count` nodes. Test mode does so even for one, in order to stop and start it.
@@ -225,17 +229,23 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let config = &plan.settings.node;
     let secure = plan.secure.as_ref();
 
-    let mut node = tokio::select! {
-        node = start_node(args, &plan, &console) => node?,
-        signal = signals.next() => {
-            tracing::info!("Received {signal} during startup; exiting");
-            return Ok(ExitCode::SUCCESS);
-        }
-    };
+    let mut claim = None;
+    let (node, early) = loop {
+        let mut node = tokio::select! {
+            node = start_node(args, &plan, &console, claim.as_ref()) => node?,
+            signal = signals.next() => {
+                tracing::info!("Received {signal} during startup; exiting");
+                return Ok(ExitCode::SUCCESS);
+            }
+        };
 
-    let early = tokio::select! {
-        ready = node.ready() => { ready?; None }
-        signal = signals.next() => Some(signal),
+        let ready = tokio::select! {
+            ready = node.ready() => ready,
+            signal = signals.next() => break (node, Some(signal)),
+        };
+        let Err(NodeError::Claimed(found)) = ready else { break (ready.map(|()| node)?, None) };
+        claim = Some(found);
+        node.kill().await;
     };
 
     // Check readiness again, because the node may have started serving clients just as the signal arrived. In that case
@@ -273,7 +283,11 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let cause = match early {
         Some(signal) => format!("Received {signal}"),
         None => tokio::select! {
-            ended = node.ended() => ended.map(|()| "The node has been removed from the cluster".to_owned())?,
+            ended = node.ended() => match ended {
+                Ok(()) => "The node has been removed from the cluster".to_owned(),
+                Err(NodeError::Claimed(claim)) => return Err(lost_disk::bar(config, &claim)),
+                Err(error) => return Err(error.into()),
+            },
             signal = signals.next() => format!("Received {signal}"),
         },
     };
@@ -304,17 +318,29 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     }
 }
 
-async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow::Result<RunningNode> {
+/// Starts the node. `claim` is the cluster that has called it during an earlier attempt.
+async fn start_node(
+    args: &StartArgs,
+    plan: &Plan,
+    console: &Console,
+    claim: Option<&ClusterClaim>,
+) -> anyhow::Result<RunningNode> {
     let config = &plan.settings.node;
+    if let Some(claim) = claim {
+        let config = lost_disk::rejoin(plan.sources.clone(), config, claim)?;
+        return Ok(RunningNode::start(config, console.routes()).await?);
+    }
+
     if args.join.is_empty() {
         let mut config = join::defaults::apply(plan.sources.clone(), config)?;
+        config.quorum.may_be_called = lost_disk::known_listener(&config).is_some();
         if join::marker::is_set(&config)? {
-            config.quorum.sole_voter = SoleVoter::IfRecorded;
+            join::resume_membership(&mut config);
         }
         return Ok(RunningNode::start(config, console.routes()).await?);
     }
 
-    let completed = join::complete_config(plan.sources.clone(), config).await?;
+    let completed = join::complete_config(plan.sources.clone(), config, plan.implicit_controller.clone()).await?;
     let config = NodeConfig { requires_cluster_listeners: true, ..completed };
     if let Some(secure) = &plan.secure {
         // Check the certificate again: the advertised address depends on the route to the controllers, which have only

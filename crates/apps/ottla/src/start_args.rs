@@ -57,8 +57,8 @@ pub(crate) struct StartArgs {
     /// Do not serve the schema registry.
     #[arg(long, conflicts_with = "registry_port")]
     pub(crate) no_registry: bool,
-    /// Open a controller listener on this port, so that other nodes can join; with --join, become a voter in the
-    /// quorum.
+    /// The port on which other nodes reach this one's controller. With --join, the node then becomes a voter even if
+    /// there are three [default: the port for Kafka clients plus 1001].
     #[arg(long, value_name = "N")]
     pub(crate) controller_port: Option<u16>,
     /// Join the Ottla or Apache Kafka cluster that this address belongs to. Comma-separated addresses are tried in

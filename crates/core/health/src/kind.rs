@@ -93,6 +93,7 @@ kinds! {
     "under_replicated": Partitions, partitions::UnderReplicated;
     "at_min_isr": Partitions, partitions::AtMinIsr;
     "too_few_replicas": Partitions, redundancy::TooFewReplicas;
+    "old_defaults": Partitions, redundancy::OldDefaults;
     "min_isr_too_high": Partitions, redundancy::MinIsrTooHigh;
     "misplaced_leaders": Partitions, partitions::MisplacedLeaders;
     "slow_moves": Partitions, partitions::SlowMoves;

@@ -17,7 +17,7 @@ pub struct Snapshot {
     pub statuses: BTreeMap<NodeId, BrokerStatus>,
     /// The metadata quorum.
     pub quorum: Quorum,
-    /// The partitions. Those whose replicas are all in sync matter only for notices.
+    /// The partitions. Those with several replicas that are all in sync matter only for notices.
     pub partitions: Vec<Partition>,
     /// The moves that their throttle keeps from finishing.
     pub outpaced_moves: Vec<OutpacedMove>,
@@ -31,6 +31,10 @@ pub struct Snapshot {
     pub maintenance: Vec<NodeId>,
     /// The brokers whose removal has begun.
     pub removals: Vec<NodeId>,
+    /// Whether the cluster predates the defaults that follow its size, and nobody has decided about them (ADR 0045).
+    pub has_old_defaults: bool,
+    /// Whether the controller is adding replicas that partitions have by default, or is about to.
+    pub is_growing: bool,
     /// What self-healing would do.
     pub healing: Healing,
 }

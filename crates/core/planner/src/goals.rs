@@ -11,6 +11,9 @@ pub struct Goals {
     pub evacuate: OrdMap<i32, Reason>,
     /// The number of replicas that each partition gets, if it has fewer.
     pub min_replicas: usize,
+    /// Whether each partition gets its [wanted replicas](crate::Placement::wanted_replicas), as far as brokers can take
+    /// them.
+    pub grows: bool,
     /// Whether replicas move off the disks that are above `max_disk_percent`.
     pub relieves_disks: bool,
     /// Whether each partition is spread evenly over the racks.

@@ -70,6 +70,8 @@ pub struct Placement {
     /// The brokers that have a replica, or will have one after the reassignment in progress. The first is the preferred
     /// leader.
     pub replicas: Vec<i32>,
+    /// The number of replicas that the partition should grow to, or 0. Only the active controller knows it.
+    pub wanted_replicas: usize,
     /// The brokers that are still copying the partition.
     pub copying: Vec<i32>,
     /// The brokers that lose their replica when the reassignment in progress ends.
@@ -200,6 +202,7 @@ impl From<PartitionState> for Placement {
         Self {
             partition: state.partition,
             replicas: state.target_replicas(),
+            wanted_replicas: 0,
             copying: state.adding.iter().copied().filter(|broker| !state.isr.contains(broker)).collect(),
             is_offline: state.leader.is_none(),
             has_offline_replica: state.has_offline_replica,

@@ -53,6 +53,9 @@ pub fn plan(layout: &Layout, goals: &Goals) -> Plan {
     let mut blocked = evacuation::evacuate(&mut draft, &goals.evacuate);
     blocked.extend(replication::raise(&mut draft, goals.min_replicas));
 
+    if goals.grows {
+        replication::grow(&mut draft);
+    }
     if goals.relieves_disks {
         disks::relieve(&mut draft);
     }

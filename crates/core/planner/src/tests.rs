@@ -403,3 +403,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn growth_adds_the_wanted_replicas_where_there_is_space_and_spreads_the_leaders() {
+    let grow = |others_gib: &[u64]| {
+        let mut layout = with_disks(layout("---", &[("a", &[1]), ("a", &[1]), ("a", &[1]), ("b", &[1])]), others_gib);
+        layout.partitions[..3].iter_mut().for_each(|placement| placement.wanted_replicas = 3);
+
+        let moves = plan(&layout, &Goals { grows: true, ..Goals::default() }).moves;
+        Vec::from_iter(moves.iter().map(|planned| (planned.partition, planned.to[0], planned.to.len())))
+    };
+    assert_eq!(grow(&[0, 0, 0]), [(0, 1, 3), (1, 2, 3), (2, 3, 3)]);
+    assert_eq!(grow(&[0, 99, 0]), [(0, 1, 2), (1, 3, 2), (2, 1, 2)]);
+}

@@ -2,6 +2,9 @@
 
 use crate::extension::tags::WRITE_RATE_TAG;
 
+/// The cluster-wide config with which replicas, `min.insync.replicas` and self-healing follow the size of the cluster
+/// (ADR 0045).
+pub const AUTO_REPLICATION: &str = "ottla.auto.replication.enable";
 /// The cluster-wide config that lists the brokers in maintenance.
 pub const MAINTENANCE_BROKERS: &str = "ottla.maintenance.brokers";
 /// The cluster-wide config that lists the brokers whose removal has begun.

@@ -6,6 +6,7 @@ use ottla_engine::config::cluster_defaults::{self, Description};
 use ottla_engine::metadata::{METADATA_TOPIC, ResourceType};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use ottla_protocol::messages::{
@@ -34,6 +35,8 @@ pub struct Cluster {
     pub brokers: BTreeMap<i32, Endpoint>,
     /// The ids of all nodes, including fenced brokers. `None` if the queried node cannot list them all.
     pub node_ids: Option<BTreeSet<i32>>,
+    /// Whether the cluster has [`AUTO_REPLICATION`]. False if the queried node does not say.
+    pub has_auto_replication: bool,
     /// Whether the queried node is on another machine.
     pub is_remote: bool,
 }
@@ -74,7 +77,12 @@ pub fn cluster_requests(peer: &PeerVersions) -> Vec<RequestBody> {
     let endpoint_type = ENDPOINT_TYPE_BROKER;
     let include_fenced_brokers = lists_fenced_brokers(peer);
     let brokers = DescribeClusterRequest { endpoint_type, include_fenced_brokers, ..Default::default() };
-    [brokers.into()].into_iter().chain(peer.highest(ApiKey::DescribeQuorum).map(|_| quorum_request())).collect()
+    let mut requests = vec![brokers.into()];
+    if peer.lists(ApiKey::DescribeQuorum) {
+        requests.push(quorum_request());
+        requests.push(configs_request(String::new(), [AUTO_REPLICATION].into_iter()));
+    }
+    requests
 }
 
 /// Reads the responses of `node` to [`cluster_requests`]. The caller sets [`Cluster::is_remote`].
@@ -108,10 +116,20 @@ pub fn read_cluster(
                 controllers.push(other);
             }
         }
-        return Ok(Cluster { id, controllers, controller_ids, brokers: [].into(), node_ids: None, is_remote: false });
+        return Ok(Cluster {
+            id,
+            controllers,
+            controller_ids,
+            brokers: [].into(),
+            node_ids: None,
+            has_auto_replication: false,
+            is_remote: false,
+        });
     }
 
-    let [ResponseBody::DescribeQuorum(quorum)] = rest else { return Err(DiscoveryError::ControllersUnknown) };
+    let [ResponseBody::DescribeQuorum(quorum), ResponseBody::DescribeConfigs(configs)] = rest else {
+        return Err(DiscoveryError::ControllersUnknown);
+    };
     check(quorum.error_code)?;
 
     let partition = quorum.topics.first().and_then(|topic| topic.partitions.first());
@@ -130,7 +148,10 @@ pub fn read_cluster(
     let brokers = BTreeMap::from_iter(listed);
     let node_ids = brokers.keys().chain(&controller_ids).copied().chain(observers);
     let node_ids = lists_fenced_brokers(peer).then(|| node_ids.collect());
-    Ok(Cluster { id, controllers, controller_ids, brokers, node_ids, is_remote: false })
+
+    let mut entries = configs.results.iter().flat_map(|result| &result.configs);
+    let has_auto_replication = entries.any(|it| it.name == AUTO_REPLICATION && it.value.as_deref() == Some("true"));
+    Ok(Cluster { id, controllers, controller_ids, brokers, node_ids, has_auto_replication, is_remote: false })
 }
 
 /// Returns the request for the voters and the leader of the metadata log.
@@ -144,10 +165,15 @@ pub fn quorum_request() -> RequestBody {
 /// Returns the request for the [defaults](cluster_defaults) of a broker.
 #[must_use]
 pub fn defaults_request(broker_id: i32) -> RequestBody {
+    configs_request(broker_id.to_string(), cluster_defaults::property_names())
+}
+
+/// `resource_name` is a broker's id, or empty for the cluster-wide configs.
+fn configs_request(resource_name: String, names: impl Iterator<Item = &'static str>) -> RequestBody {
     let resource = DescribeConfigsResource {
         resource_type: ResourceType::Broker.code(),
-        resource_name: broker_id.to_string(),
-        configuration_keys: Some(cluster_defaults::property_names().map(str::to_owned).collect()),
+        resource_name,
+        configuration_keys: Some(names.map(str::to_owned).collect()),
         ..Default::default()
     };
     DescribeConfigsRequest { resources: vec![resource], include_synonyms: true, ..Default::default() }.into()

@@ -148,7 +148,7 @@ impl LagMonitor {
             match state {
                 NodeState::Starting => continue,
                 NodeState::Ready => {}
-                NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
+                NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken | NodeState::Claimed(_) => return,
             }
 
             let mut refresh = pin!(self.refresh());

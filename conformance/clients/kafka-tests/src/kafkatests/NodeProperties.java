@@ -58,6 +58,8 @@ final class NodeProperties {
             "ottla.delete.internal.topic.enable", "true",
             // Tests list the reassignments, and would find those that add replicas to __consumer_offsets.
             "ottla.offsets.topic.auto.replication.enable", "false",
+            // Tests expect Kafka's min.insync.replicas, and that replicas stay where they are.
+            "ottla.auto.replication.enable", "false",
             // Tests list the topics, and would find the registry's.
             "ottla.registry.enable", "false"));
         if (CurrentTest.isRequestTest()) {

@@ -34,7 +34,7 @@ pub(super) struct CreateArgs {
     /// The number of partitions [default: the cluster's num.partitions].
     #[arg(short, long, value_name = "N", value_parser = value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// The number of replicas of each partition [default: the cluster's default.replication.factor].
+    /// The number of replicas of each partition [default: one per broker, up to three, or default.replication.factor].
     #[arg(short, long, value_name = "N", value_parser = value_parser!(i16).range(1..), alias = "replicas")]
     replication_factor: Option<i16>,
     /// Set a topic config; may be repeated. Times and sizes accept units, as in retention.ms=7d.

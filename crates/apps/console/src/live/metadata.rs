@@ -9,6 +9,7 @@ use ottla_engine::metadata::{
     Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic,
 };
 use ottla_protocol::group::coordinator_partition;
+use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_server::http::NodeView;
 
@@ -35,7 +36,7 @@ pub(super) struct Metadata {
 #[derive(Debug)]
 pub(super) struct ShownTopic {
     pub(super) topic: Arc<Topic>,
-    pub(super) min_isr: u32,
+    pub(super) min_isr: MinInsyncReplicas,
     /// The topic's config overrides.
     pub(super) config: ConfigMap,
     pub(super) is_requested: bool,
@@ -150,10 +151,10 @@ impl ShownTopic {
 }
 
 impl Health {
-    fn count(&mut self, partition: &Partition, min_isr: u32) {
+    fn count(&mut self, partition: &Partition, min_isr: MinInsyncReplicas) {
         let replication = partition.replication();
         self.offline += usize::from(!replication.has_leader);
         self.under_replicated += usize::from(replication.is_under_replicated());
-        self.under_min_isr += usize::from(replication.is_under_min_isr(min_isr as usize));
+        self.under_min_isr += usize::from(replication.is_under_min_isr(min_isr));
     }
 }

@@ -71,10 +71,11 @@ fn brokers(snapshot: &ClusterSnapshot, node: &NodeConfig) -> Vec<Broker> {
 
 fn topic(shown: &ShownTopic, snapshot: &ClusterSnapshot, node: &NodeConfig) -> Topic {
     let offsets = |id: PartitionId| snapshot.offsets.get(&(shown.topic.id, id.get()));
+    let rf = shown.topic.partitions.first().map_or(0, |first| first.replication().replication_factor());
     Topic {
         id: shown.topic.name.clone(),
-        rf: shown.topic.partitions.first().map_or(0, |first| first.replicas.len().saturating_sub(first.adding.len())),
-        min_isr: shown.min_isr as usize,
+        rf,
+        min_isr: shown.min_isr.for_replicas(rf),
         lag_max_us: micros(node.replication.lag_time_max_ms),
         config: shown.config.clone(),
         partitions: shown.partitions().map(|(id, metadata)| partition(id, metadata, offsets(id))).collect(),

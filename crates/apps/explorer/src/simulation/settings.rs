@@ -19,6 +19,8 @@ pub(super) const TRANSACTION_TIMEOUT_MS: u32 = 10_000;
 
 const NODES: &[(&str, &str)] = &[
     ("auto.create.topics.enable", "false"),
+    // The explorer teaches Apache Kafka's defaults.
+    ("ottla.auto.replication.enable", "false"),
     ("group.consumer.heartbeat.interval.ms", "3000"),
     ("group.consumer.min.heartbeat.interval.ms", "100"),
     ("group.consumer.min.session.timeout.ms", "100"),

@@ -3,7 +3,9 @@
 use ottla_client::access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode};
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::config::Owner;
+use ottla_protocol::health::SAFE_REPLICAS;
 
 use super::error::{Error, Result};
 use super::export_schemas::export_schemas;
@@ -88,7 +90,8 @@ fn section<T>(entries: impl IntoIterator<Item = T>) -> Section<T> {
 }
 
 fn configs(resource: &ConfigResource, entries: &[ConfigEntry], warnings: &mut Vec<String>) -> Configs {
-    for entry in overrides(resource, entries, Owner::ThisCluster) {
+    // Every new cluster sets this by itself.
+    for entry in overrides(resource, entries, Owner::ThisCluster).filter(|entry| entry.name != AUTO_REPLICATION) {
         warnings.push(format!("{} is a property of this cluster only, so it is left out", entry.name));
     }
 
@@ -111,6 +114,7 @@ async fn cluster_configs(admin: &Admin, warnings: &mut Vec<String>) -> Result<Co
 async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Topic>> {
     let assignments = Assignments::read(admin, admin.metadata()).await?;
     let moves = assignments.moves();
+    let brokers = assignments.metadata.brokers.len();
     let mut existing = assignments.metadata.topics;
     existing.retain(|topic| !is_reserved(topic));
     existing.sort_by(|a, b| a.name.cmp(&b.name));
@@ -122,10 +126,14 @@ async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Top
     for topic in &existing {
         let resource = ConfigResource::Topic(topic.name.to_string());
         let entries = described.remove(&resource).transpose()?.unwrap_or_default();
+
+        // A factor that only reflects a small cluster would keep the topic from growing, here and where it is applied.
+        let factor = replication_factor(topic, &moves);
+        let is_limited_by_cluster = factor == brokers && factor < SAFE_REPLICAS;
         topics.push(Topic {
             name: topic.name.to_string(),
             partitions: topic.partitions.len().try_into().ok(),
-            replication_factor: replication_factor(topic, &moves).try_into().ok(),
+            replication_factor: if is_limited_by_cluster { None } else { factor.try_into().ok() },
             configs: configs(&resource, &entries, warnings),
             records: Vec::new(),
         });

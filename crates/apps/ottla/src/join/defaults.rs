@@ -7,12 +7,12 @@ use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, anyhow, bail};
-use ottla_server::config::{NodeConfig, Origin, Properties, Sources, cluster_defaults, resolve};
+use anyhow::{Context as _, bail};
+use ottla_server::config::{NodeConfig, Origin, Properties, Sources, cluster_defaults};
 use ottla_server::join::{Cluster, describe_defaults, try_describe_defaults};
 use ottla_server::peers::Connectors;
 
-use super::RESTART_TIMEOUT;
+use super::{RESTART_TIMEOUT, resolve_node};
 
 const NAME: &str = "ottla.defaults";
 
@@ -26,7 +26,7 @@ pub(crate) fn apply(mut sources: Sources, node: &NodeConfig) -> anyhow::Result<N
         tracing::info!("Using the cluster's default {name}={value}");
         sources.put(&name, value, origin.clone());
     }
-    Ok(resolve(&sources).map_err(|errors| anyhow!(errors.join("; ")))?.node)
+    resolve_node(&sources)
 }
 
 /// Compares the node's defaults with those of the other brokers, and saves the adopted ones. Returns `false` if

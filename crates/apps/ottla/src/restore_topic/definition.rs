@@ -9,6 +9,7 @@ use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_protocol::extension::tags::FIRST_EPOCH_TAG;
 use ottla_protocol::messages::CreateTopicsRequest;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_protocol::messages::create_topics_response::CreatableTopicResult;
 use ottla_restore::topic::TopicRestore;
 use ottla_restore::{At, RestoreError};
 
@@ -25,6 +26,8 @@ pub(super) struct Definition<'a> {
     partitions: i32,
     first_leader_epoch: i32,
     pub(super) replication_factor: i16,
+    /// Whether the factor is left to the cluster, so that the topic gains replicas as brokers join.
+    has_default_factor: bool,
     /// The topic's own configs.
     pub(super) overrides: Configs,
     /// All its configs, including the cluster's defaults.
@@ -48,11 +51,15 @@ impl<'a> Definition<'a> {
             partitions: plan.topic.partitions.len().try_into()?,
             first_leader_epoch,
             replication_factor: replication_factor.unwrap_or(replicas.max().unwrap_or(1).try_into()?),
+            has_default_factor: false,
             overrides: plan.overrides().into_iter().chain(changes.iter().cloned()).collect(),
             effective: Configs::new(),
         };
 
         topic.overrides.insert(RESTORE_ID.to_owned(), admin.config().client.client_id.to_string());
+        if replication_factor.is_none() && !plan.topic.partitions.iter().any(|partition| partition.has_chosen_factor) {
+            topic.adopt_default_factor(admin).await;
+        }
         topic.validate(admin).await?;
 
         // A different default of this cluster must not delete records that the source has kept.
@@ -92,6 +99,7 @@ impl<'a> Definition<'a> {
             partitions: partitions.len().try_into()?,
             first_leader_epoch: 0,
             replication_factor,
+            has_default_factor: false,
             overrides,
             effective,
         })
@@ -106,9 +114,22 @@ impl<'a> Definition<'a> {
         }
     }
 
+    /// Leaves the replication factor to the cluster, unless that would lower it.
+    async fn adopt_default_factor(&mut self, admin: &Admin) {
+        self.has_default_factor = true;
+        match send(admin, CreateTopicsRequest { validate_only: true, ..self.request() }).await {
+            Ok(result) if result.replication_factor >= self.replication_factor => {
+                self.replication_factor = result.replication_factor;
+            }
+            // The next validation reports an error that has another cause.
+            Ok(_) | Err(_) => self.has_default_factor = false,
+        }
+    }
+
     async fn validate(&mut self, admin: &Admin) -> anyhow::Result<()> {
         let request = CreateTopicsRequest { validate_only: true, ..self.request() };
-        self.effective = send(admin, request).await.map_err(|error| self.explain(&error))?;
+        let result = send(admin, request).await.map_err(|error| self.explain(&error))?;
+        self.effective = result.configs.into_iter().flatten().filter_map(|it| Some((it.name, it.value?))).collect();
         Ok(())
     }
 
@@ -117,7 +138,7 @@ impl<'a> Definition<'a> {
         let mut topic = CreatableTopic {
             name: self.name.to_owned(),
             num_partitions: self.partitions,
-            replication_factor: self.replication_factor,
+            replication_factor: if self.has_default_factor { -1 } else { self.replication_factor },
             configs: self.overrides.clone().into_iter().map(config).collect(),
             ..Default::default()
         };
@@ -154,13 +175,12 @@ pub(super) async fn unused_leader_epoch(admin: &Admin, plan: &TopicRestore, name
     Ok(highest.saturating_add(LEADER_EPOCH_MARGIN))
 }
 
-/// Returns the topic's effective configs.
-async fn send(admin: &Admin, request: CreateTopicsRequest) -> Result<Configs> {
+async fn send(admin: &Admin, request: CreateTopicsRequest) -> Result<CreatableTopicResult> {
     let attempt = async || {
         let result =
             admin.call(Target::Any, request.clone()).await?.topics.pop().ok_or(ErrorCode::UnknownServerError)?;
         Error::check(result.error_code, result.error_message.as_deref())?;
-        Ok(result.configs.into_iter().flatten().filter_map(|it| Some((it.name, it.value?))).collect())
+        Ok(result)
     };
     retry(admin, attempt).await
 }

@@ -64,7 +64,8 @@ pub(crate) struct TopicArgs {
     #[arg(short = 'c', long = "topic-config", value_name = "KEY=VALUE", value_parser = parse_setting)]
     #[arg(requires = "topic")]
     configs: Vec<(String, String)>,
-    /// The number of replicas per partition [default: as many as the topic had].
+    /// The number of replicas per partition [default: as many as the topic had, or the cluster's default if that is
+    /// higher and nobody had chosen the number].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..), requires = "topic")]
     replication_factor: Option<i16>,
     #[command(flatten)]

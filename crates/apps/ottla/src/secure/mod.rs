@@ -17,11 +17,13 @@ use anyhow::{Context as _, anyhow, ensure};
 use ottla_server::Addresses;
 use ottla_server::config::{NodeConfig, Sources};
 use ottla_server::join::log_dir_owner;
+use ottla_server::quorum_recovery::Recovery;
 use ottla_server::restore::{check_restored, is_newly_restored, is_restricted};
 
 pub(crate) use self::clients::AdminAccess;
 use self::credentials::Credentials;
 pub(crate) use self::credentials::random;
+use crate::join::lost_disk;
 use crate::start_args::StartArgs;
 
 /// The user with which clients administer the cluster.
@@ -50,6 +52,10 @@ impl Secure {
         let dir = security_dir(node, args.secure.secure_dir.as_deref())?;
         let bundle = args.secure.join_bundle.as_deref();
         check_start(node, &dir, bundle, !args.join.is_empty())?;
+
+        if args.join.is_empty() && !Credentials::exist(&dir)? && log_dir_owner(node)?.is_none() {
+            lost_disk::check_not_called(node).await?;
+        }
 
         let _lock = files::create_and_lock(&dir)?;
         let credentials = Credentials::load_or_create(&dir, bundle)?;
@@ -126,6 +132,12 @@ fn security_dir(node: &NodeConfig, configured: Option<&Path>) -> anyhow::Result<
     Ok(dir)
 }
 
+/// Returns whether a node that has data may belong to a cluster with other nodes.
+fn may_have_peers(node: &NodeConfig) -> bool {
+    let is_alone = || Recovery::open(node.clone(), true).is_ok_and(|stored| !stored.has_peers());
+    node.quorum.endpoints().next().is_some() || (node.listeners.iter().any(|it| it.is_controller) && !is_alone())
+}
+
 /// Rejects a start that would separate the node from its cluster or lock out its clients.
 fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining: bool) -> anyhow::Result<()> {
     let has_credentials = bundle.is_some() || Credentials::exist(dir)?;
@@ -155,9 +167,8 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
 
     // Existing data can be secured only if the node has no peers. Such a node can safely change the names and protocols
     // of its listeners, because it registers them again at every start.
-    let may_have_peers = node.quorum.endpoints().next().is_some() || node.listeners.iter().any(|it| it.is_controller);
     ensure!(
-        !may_have_peers || is_restored || log_dir_owner(node)?.is_none(),
+        is_restored || log_dir_owner(node)?.is_none() || !may_have_peers(node),
         "{data} was created without --secure and may belong to a cluster with other nodes, which could no longer \
          reach this one. To secure a running cluster, see the section on migration in docs/reference/security.md"
     );

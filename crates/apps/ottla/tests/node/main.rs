@@ -14,6 +14,7 @@ mod crash;
 mod explorer;
 mod faults;
 mod groups;
+mod growth;
 mod health;
 mod hostile;
 mod http;

@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The allocated ports stay below 20000, because the conformance tests use the ports from 20000 upward.
 const FIRST_PORT: u32 = 10_000;
-const BLOCKS: u32 = 3_000;
+const BLOCKS: u32 = 5 * BLOCKS_PER_THOUSAND;
+/// Every second thousand is left out, because a node's controller listens 1001 above its port for clients.
+const BLOCKS_PER_THOUSAND: u32 = 330;
 /// Ports are allocated in blocks of three, because `--nodes 3` uses consecutive ports.
 const BLOCK_SIZE: u32 = 3;
 
@@ -21,7 +23,8 @@ pub(crate) fn free_port() -> u32 {
     // Test each port by connecting to it instead of binding it. Another thread may be starting a child process. That
     // child could inherit a bound socket and keep the port in use.
     (0..BLOCKS)
-        .map(|_| FIRST_PORT + next_block() * BLOCK_SIZE)
+        .map(|_| next_block())
+        .map(|block| FIRST_PORT + block / BLOCKS_PER_THOUSAND * 2_000 + block % BLOCKS_PER_THOUSAND * BLOCK_SIZE)
         .find(|first| (*first..first + BLOCK_SIZE).all(|port| TcpStream::connect(format!("127.0.0.1:{port}")).is_err()))
         .expect("a free port below 19000")
 }

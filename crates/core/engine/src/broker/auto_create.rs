@@ -185,10 +185,9 @@ fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> Creata
     let name = name.to_string();
     let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(static_config)) else {
         // As in Apache Kafka, the controller's defaults apply unless this broker sets its own (KIP-1211).
-        let is_set = |name| static_config.properties.contains_key(name);
-        let num_partitions = if is_set("num.partitions") { static_config.num_partitions } else { -1 };
-        let replication_factor =
-            if is_set("default.replication.factor") { static_config.default_replication_factor } else { -1 };
+        let sets_partitions = static_config.properties.contains_key("num.partitions");
+        let num_partitions = if sets_partitions { static_config.num_partitions } else { -1 };
+        let replication_factor = static_config.default_replication_factor.unwrap_or(-1);
         return CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
     };
 

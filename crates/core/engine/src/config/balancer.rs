@@ -11,6 +11,8 @@ use ottla_protocol::ids::{NodeId, Uuid};
 use super::layers::Layers;
 use super::reader::Reader;
 
+/// The property that sets whether the cluster heals itself.
+pub(crate) const BALANCER_MODE: &str = "ottla.balancer.mode";
 /// The rate of the balancer's moves on a broker that has no replication throttle of its own.
 pub(super) const THROTTLE: &str = "ottla.balancer.throttle.bytes.per.second";
 
@@ -37,9 +39,10 @@ impl BalancerConfig {
         let reader = Reader { layers };
         let nodes = |name| reader.list(name).iter().filter_map(|id| id.parse().ok()).map(NodeId::new).collect();
 
-        let mode = match reader.text("ottla.balancer.mode").as_deref() {
+        let mode = match reader.text(BALANCER_MODE).as_deref() {
             Some("off") => BalancerMode::Off,
             Some("on") => BalancerMode::On,
+            _ if !reader.is_set(BALANCER_MODE) && layers.has_auto_replication() => BalancerMode::On,
             _ => BalancerMode::Recommend,
         };
         Self {

@@ -33,10 +33,14 @@ pub struct QuorumConfig {
     pub voters: Vec<(NodeId, Endpoint)>,
     /// `controller.quorum.bootstrap.servers`: the endpoints used to discover the leader.
     pub bootstrap: Vec<Endpoint>,
-    /// `controller.quorum.auto.join.enable`: whether a non-voting controller adds itself as a voter (KIP-1186).
-    pub auto_join: bool,
+    /// `controller.quorum.auto.join.enable`, if it is set: whether a non-voting controller adds itself as a voter
+    /// (KIP-1186).
+    pub auto_join: Option<bool>,
     /// Whether this node may start as the only voter. Set by the driver.
     pub sole_voter: SoleVoter,
+    /// Whether the voters of a cluster may call this node at its address, although it knows of no other node. It is
+    /// then their member that has lost its disk (ADR 0045). Set by the driver.
+    pub may_be_called: bool,
     /// `controller.quorum.election.timeout.ms`.
     pub election_timeout_ms: i64,
     /// `controller.quorum.fetch.timeout.ms`.
@@ -131,6 +135,7 @@ impl Reader<'_> {
         listeners: &[Listener],
     ) -> Result<QuorumConfig, ConfigError> {
         const VOTERS: &str = "controller.quorum.voters";
+        const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
         const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
         let voters = self.list(VOTERS);
@@ -176,8 +181,9 @@ impl Reader<'_> {
         Ok(QuorumConfig {
             voters,
             bootstrap,
-            auto_join: self.boolean("controller.quorum.auto.join.enable"),
+            auto_join: self.is_set(AUTO_JOIN).then(|| self.boolean(AUTO_JOIN)),
             sole_voter: SoleVoter::Allowed,
+            may_be_called: false,
             election_timeout_ms: self.integer("controller.quorum.election.timeout.ms"),
             fetch_timeout_ms: self.integer("controller.quorum.fetch.timeout.ms"),
             election_backoff_max_ms: self.integer("controller.quorum.election.backoff.max.ms"),

@@ -9,8 +9,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
+use super::auto_replication::{MIN_INSYNC_REPLICAS, enables_auto_replication};
 use super::remote_storage::{BACKUP_INTERVAL, BACKUP_RETENTION};
 use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, format_value, topic};
 
@@ -54,9 +56,9 @@ pub struct Comparison {
     pub harmless: Vec<String>,
 }
 
-/// Returns the names of all compared properties.
+/// Returns the names of the properties that [`compare`] needs.
 pub fn property_names() -> impl Iterator<Item = &'static str> {
-    keys().flat_map(names_of)
+    keys().flat_map(names_of).chain([AUTO_REPLICATION])
 }
 
 /// Returns the properties in `adopted` that `own` does not set under any of their names.
@@ -78,8 +80,12 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
     let [per_broker, cluster_wide, files, built_in] =
         [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker, Source::Default].map(layers);
 
+    // With this config, no node uses the `min.insync.replicas` in its own properties.
+    let has_auto_replication = cluster_wide.iter().any(enables_auto_replication);
+    let is_ignored = |key: &ConfigKey| has_auto_replication && key.name == MIN_INSYNC_REPLICAS;
+
     let none = ConfigMap::new();
-    for key in keys() {
+    for key in keys().filter(|key| !is_ignored(key)) {
         let name = names_of(key).next().expect("a key without synonyms has its own name");
 
         // Leave out the cluster-wide dynamic defaults, which reach this node through the metadata log.

@@ -3,6 +3,7 @@
 //! The same tables drive `server.properties` parsing, CreateTopics, the config-altering APIs, DescribeConfigs and the
 //! node's typed settings. Values stay unparsed until [`Validate::check`] validates them.
 
+mod auto_replication;
 mod balancer;
 pub(crate) mod classic_group;
 mod cluster;
@@ -35,7 +36,8 @@ mod topic_config;
 mod transactions;
 mod value;
 
-pub(crate) use balancer::BalancerConfig;
+pub(crate) use auto_replication::{DEFAULT_REPLICATION_FACTOR, MIN_INSYNC_REPLICAS, enables_auto_replication};
+pub(crate) use balancer::{BALANCER_MODE, BalancerConfig};
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;

@@ -10,6 +10,7 @@ use ottla_access::SecurityProtocol;
 use ottla_protocol::config::prefix::{self, is_security_property};
 use ottla_protocol::ids::NodeId;
 
+use super::auto_replication::DEFAULT_REPLICATION_FACTOR;
 use super::classic_group;
 use super::cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
 use super::connections::ConnectionLimits;
@@ -115,6 +116,8 @@ pub struct NodeConfig {
     /// Whether the node's data need not survive a power loss. Without `ottla.flush.before.ack`, such a node flushes no
     /// records at all, and does not take a crash for a loss. Set by the driver.
     pub is_temporary: bool,
+    /// Whether the driver has added the controller listener, so that the cluster can grow without settings (ADR 0045).
+    pub has_implicit_controller: bool,
     /// The lowest producer id that the controller allocates. A driver raises it when it replaces a cluster whose
     /// producers may still be running.
     pub first_producer_id: i64,
@@ -155,8 +158,8 @@ pub struct NodeConfig {
     pub metadata_log: MetadataLogConfig,
     /// `num.partitions`.
     pub num_partitions: i32,
-    /// `default.replication.factor`.
-    pub default_replication_factor: i16,
+    /// `default.replication.factor`, if it is set.
+    pub default_replication_factor: Option<i16>,
     /// `auto.create.topics.enable`.
     pub auto_create_topics_enable: bool,
     /// `delete.topic.enable`.
@@ -240,6 +243,12 @@ impl Default for NodeConfig {
 }
 
 impl NodeConfig {
+    /// Returns whether a listener has an advertised address only in case that other nodes join.
+    #[must_use]
+    pub fn has_guessed_address(&self, listener: &Listener) -> bool {
+        self.has_implicit_controller && listener.is_wildcard() && !self.properties.contains_key("advertised.listeners")
+    }
+
     /// Builds a configuration from properties.
     ///
     /// # Errors
@@ -288,6 +297,7 @@ impl NodeConfig {
             node_id,
             is_id_provisional: false,
             is_temporary: false,
+            has_implicit_controller: false,
             first_producer_id: 0,
             requires_cluster_listeners: false,
             has_unchecked_defaults: false,
@@ -307,7 +317,9 @@ impl NodeConfig {
             metadata_log: reader.metadata_log(),
             num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
             // As in Kafka, an impossibly large value is accepted here and causes an error when a topic is created.
-            default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(i16::MAX),
+            default_replication_factor: reader
+                .is_set(DEFAULT_REPLICATION_FACTOR)
+                .then(|| i16::try_from(reader.integer(DEFAULT_REPLICATION_FACTOR)).unwrap_or(i16::MAX)),
             auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
             delete_topic_enable: reader.boolean("delete.topic.enable"),
             delete_internal_topic_enable: reader.boolean("ottla.delete.internal.topic.enable"),

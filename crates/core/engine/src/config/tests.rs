@@ -65,7 +65,7 @@ fn topic_without_overrides_uses_log_defaults() {
     let expected =
         LogConfig { retention_ms: Some(604_800_000), flush_scope: FlushScope::Everything, ..LogConfig::default() };
     assert_eq!(*config.log, expected);
-    assert_eq!(config.min_insync_replicas, 1);
+    assert_eq!(config.min_insync_replicas, 1.into());
     assert!(!config.unclean_leader_election_enable);
     assert_eq!(config.max_decompressed_message_bytes, 2_147_483_639);
 }
@@ -240,7 +240,7 @@ fn advertised_listeners_make_default_listener_bind_all_interfaces() {
 #[test]
 fn extreme_values_are_clamped_or_replaced_by_the_default() {
     let node = |name, value| NodeConfig::from_properties(properties(&[(name, value)])).unwrap();
-    assert_eq!(node("default.replication.factor", "40000").default_replication_factor, i16::MAX);
+    assert_eq!(node("default.replication.factor", "40000").default_replication_factor, Some(i16::MAX));
     for unlimited in ["0", "-1"] {
         let limit = node("queued.max.request.bytes", unlimited).memory.requests_bytes;
         assert_eq!(limit, NodeConfig::default().memory.requests_bytes);

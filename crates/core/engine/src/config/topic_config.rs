@@ -6,7 +6,9 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::balancer::MOVING_PARTITIONS;
+use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
@@ -31,7 +33,7 @@ pub struct TopicConfig {
     /// Whether the topic is hidden until its restore is complete (ADR 0028).
     pub is_restoring: bool,
     /// `min.insync.replicas`.
-    pub min_insync_replicas: u32,
+    pub min_insync_replicas: MinInsyncReplicas,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
     /// `errors.deadletterqueue.group.enable`.
@@ -63,14 +65,14 @@ impl TopicConfig {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ElectionConfig {
     /// `min.insync.replicas`.
-    pub min_insync_replicas: u32,
+    pub min_insync_replicas: MinInsyncReplicas,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
 }
 
 impl ElectionConfig {
-    /// The names of these topic configs.
-    pub const KEYS: [&'static str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
+    /// The names of these topic configs, and of the config that their defaults depend on.
+    pub const KEYS: [&'static str; 3] = ["min.insync.replicas", "unclean.leader.election.enable", AUTO_REPLICATION];
 }
 
 /// Reads one topic's settings through the layers.
@@ -135,7 +137,7 @@ impl TopicReader<'_> {
         TopicConfig {
             log: Arc::new(log),
             is_restoring,
-            min_insync_replicas: self.unsigned("min.insync.replicas"),
+            min_insync_replicas: self.layers.min_insync_replicas(self.overrides),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
             accepts_dead_letters: self.boolean("errors.deadletterqueue.group.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
@@ -350,7 +352,7 @@ impl Layers<'_> {
     pub fn election_config(&self, overrides: &ConfigMap) -> ElectionConfig {
         let topic = TopicReader { layers: self, overrides };
         ElectionConfig {
-            min_insync_replicas: topic.unsigned("min.insync.replicas"),
+            min_insync_replicas: self.min_insync_replicas(overrides),
             unclean_leader_election_enable: topic.boolean("unclean.leader.election.enable"),
         }
     }

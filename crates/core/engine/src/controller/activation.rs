@@ -6,6 +6,7 @@ use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::messages::AbortTransactionRecord;
 
 use super::Controller;
+use super::auto_replication::ClusterAge;
 use super::requests::{Batches, Origin, to_api_error};
 use crate::interface::effect::Effects;
 use crate::metadata::{Image, MetadataCause};
@@ -44,6 +45,7 @@ impl Controller {
             self.bootstrap(metadata.bootstrap_records()?);
         } else {
             self.finalize_unknown_features();
+            self.initialize_auto_replication(ClusterAge::Existing);
         }
 
         self.bootstrap_credentials();

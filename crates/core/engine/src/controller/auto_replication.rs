@@ -1,149 +1,146 @@
-//! Raises the replication factor of the coordinators' topics and of `_schemas` as brokers join.
+//! Lets the replication of a cluster follow its size (ADR 0045).
 //!
-//! A cluster's first node creates these topics with a single replica. Without expansion, all groups, transactions
-//! and schemas would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are
-//! enough brokers for its replication factor.)
-//!
-//! An operator's choice of fewer replicas always wins, and disables that topic's expansion. The setting is stored in
-//! the cluster's dynamic configuration, so later controllers do not change the topic either. A move to other brokers is
-//! no such choice: `cluster heal`, `broker remove` and other tools move these topics with all the rest.
+//! A topic that is created on a small cluster has few replicas, and would depend on its first node permanently. So the
+//! [balancer](super::balancer) adds replicas as brokers join. This module decides how many a partition wants. The
+//! internal topics always grow, and the others do with [`AUTO_REPLICATION`]. A partition whose replication factor
+//! someone has chosen never does.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::status::BrokerStatus;
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::balancer::AUTO_REPLICATION;
+use ottla_protocol::health::SAFE_REPLICAS;
+use ottla_protocol::ids::NodeId;
 
 use super::Controller;
-use super::leadership::Excluded;
-use super::partition_change::Preference;
-use super::reassignments::reassigned;
-use crate::config::{ConfigValue, RegistryConfig, SCHEMAS_AUTO_REPLICATION, broker};
+use crate::config::{
+    ConfigValue, MIN_INSYNC_REPLICAS, RegistryConfig, SCHEMAS_AUTO_REPLICATION, broker, enables_auto_replication,
+};
 use crate::metadata::{ConfigResource, CoordinatorTopic, Partition};
 
-/// A topic that the controller expands.
-struct SystemTopic {
-    name: String,
-    /// The property that enables expansion.
-    property: &'static str,
-    /// The replication factor once there are enough brokers.
-    replication_factor: i16,
+/// Whether a controller is writing the first records of its cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ClusterAge {
+    New,
+    Existing,
+}
+
+/// The replication factors that the topics grow to. 0 means that a topic does not grow.
+#[derive(Debug)]
+pub(super) struct Growth {
+    internal_topics: Vec<(String, usize)>,
+    other_topics: usize,
+}
+
+impl Growth {
+    /// Returns the number of replicas that a partition should grow to, or 0.
+    pub(super) fn wanted_replicas(&self, topic: &str, partition: &Partition) -> usize {
+        if partition.has_chosen_factor {
+            return 0;
+        }
+
+        let internal = self.internal_topics.iter().find(|(name, _)| name == topic);
+        internal.map_or(self.other_topics, |(_, factor)| *factor)
+    }
 }
 
 impl Controller {
-    /// Disables a topic's automatic expansion, because an operator has assigned its replicas.
-    pub(super) fn on_explicit_assignment(&mut self, topic: &str) {
-        if let Some(topic) = self.expanding_topics().into_iter().find(|system| system.name == topic) {
-            self.set_config(ConfigResource::cluster(), topic.property, Some("false".into()));
+    /// Gives the cluster its [`AUTO_REPLICATION`], unless it has one. An existing cluster would start to move data, so
+    /// it gets the config only from `server.properties`.
+    pub(super) fn initialize_auto_replication(&mut self, age: ClusterAge) {
+        let properties = &self.config.properties;
+        let is_enabled = match properties.get(AUTO_REPLICATION) {
+            _ if self.layers().cluster.contains_key(AUTO_REPLICATION) => return,
+            Some(_) => enables_auto_replication(properties),
+            None if age == ClusterAge::New => true,
+            None => return,
+        };
+
+        self.set_config(ConfigResource::cluster(), AUTO_REPLICATION, Some(is_enabled.to_string()));
+        self.apply_auto_replication();
+        self.apply_election_config(None);
+    }
+
+    /// Adjusts the cluster-wide `min.insync.replicas` after [`AUTO_REPLICATION`] has changed.
+    pub(super) fn apply_auto_replication(&mut self) {
+        let layers = self.layers();
+        if !layers.has_auto_replication() {
+            return self.ensure_cluster_min_insync_replicas();
+        }
+
+        // Apache Kafka and earlier versions write this value although nobody has chosen it.
+        if layers.cluster.get(MIN_INSYNC_REPLICAS).is_some_and(|value| value.trim() == "1") {
+            self.set_config(ConfigResource::cluster(), MIN_INSYNC_REPLICAS, None);
+        }
+        if self.config.properties.contains_key(MIN_INSYNC_REPLICAS) {
+            self.copy_min_insync_replicas();
         }
     }
 
-    /// Disables a topic's automatic expansion if it would undo an operator's change of a partition's target replicas.
-    pub(super) fn on_explicit_reassignment(&mut self, topic: &str, before: &[NodeId], after: &[NodeId]) {
-        let is_limit = after.len() < before.len() || after == before;
-        if !is_limit {
+    /// Returns the replication factor of a new topic for which nobody has chosen one. Brokers that are down count, so
+    /// that the topic does not accept writes that only one of three brokers has.
+    pub(super) fn automatic_replication_factor(&self) -> i16 {
+        let brokers = self.placement_candidates().len();
+        i16::try_from(brokers.clamp(1, SAFE_REPLICAS)).expect("the factor is small")
+    }
+
+    pub(super) fn growth(&self) -> Growth {
+        let factor_if = |property: &str, factor: i16| {
+            let key = broker::find(property).expect("the key is in the table of broker properties");
+            let is_enabled = matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)));
+            if is_enabled { usize::try_from(factor).unwrap_or(0) } else { 0 }
+        };
+
+        let mut internal_topics = Vec::new();
+        for topic in CoordinatorTopic::ALL {
+            let factor = topic.definition(&self.config).replication_factor;
+            internal_topics.push((topic.name().into(), factor_if(topic.auto_replication_property(), factor)));
+        }
+        if self.config.registry.is_enabled {
+            let factor = factor_if(SCHEMAS_AUTO_REPLICATION, RegistryConfig::REPLICATION_FACTOR);
+            internal_topics.push((self.config.registry.topic.clone(), factor));
+        }
+
+        let other_topics = match self.config.default_replication_factor {
+            _ if !self.layers().has_auto_replication() => 0,
+            Some(factor) => usize::try_from(factor).unwrap_or(0),
+            None => SAFE_REPLICAS,
+        };
+        Growth { internal_topics, other_topics }
+    }
+
+    /// Returns whether a partition wants a replica that a broker could take now.
+    pub(super) fn is_growth_due(&self) -> bool {
+        let open = Vec::from_iter(self.image.brokers.keys().copied().filter(|id| self.status(*id).is_last_resort()));
+        if open.len() < 2 {
+            return false;
+        }
+
+        let growth = self.growth();
+        self.image.topics.iter().any(|topic| {
+            topic
+                .partitions
+                .iter()
+                .any(|partition| can_grow(partition, growth.wanted_replicas(&topic.name, partition), &open))
+        })
+    }
+
+    /// Lets the balancer look at a new topic if it lacks replicas. The broker that has requested an internal topic may
+    /// not have known of all brokers yet.
+    pub(super) fn grow_new_topic(&mut self, name: &str) {
+        let topic = self.image.topics.by_name(name).expect("the topic has just been created");
+        let partition = &topic.partitions[0];
+        if partition.replicas.len() >= self.image.brokers.len() {
             return;
         }
 
-        let would_expand = |system: &SystemTopic| after.len() < usize::try_from(system.replication_factor).unwrap_or(1);
-        if self.expanding_topics().iter().any(|system| system.name == topic && would_expand(system)) {
-            self.on_explicit_assignment(topic);
+        if partition.replicas.len() < self.growth().wanted_replicas(name, partition) {
+            self.balancer.check_growth();
         }
     }
+}
 
-    /// Adds replicas up to the configured replication factor or the number of active brokers, whichever is smaller.
-    pub(super) fn expand_system_topics(&mut self) {
-        for topic in self.expanding_topics() {
-            self.expand(&topic);
-        }
-    }
-
-    /// Expands a topic that has just been created. The broker that chose its replication factor may not have known of
-    /// all active brokers yet.
-    pub(super) fn expand_new_topic(&mut self, name: &str) {
-        let is_system = name == self.config.registry.topic || CoordinatorTopic::ALL.iter().any(|it| it.name() == name);
-        if is_system && let Some(topic) = self.expanding_topics().iter().find(|topic| topic.name == name) {
-            self.expand(topic);
-        }
-    }
-
-    /// Returns the topics for which expansion is enabled, whether or not they exist.
-    fn expanding_topics(&self) -> Vec<SystemTopic> {
-        let coordinators = CoordinatorTopic::ALL.map(|kind| SystemTopic {
-            name: kind.name().into(),
-            property: kind.auto_replication_property(),
-            replication_factor: kind.definition(&self.config).replication_factor,
-        });
-
-        let schemas = self.config.registry.is_enabled.then(|| SystemTopic {
-            name: self.config.registry.topic.clone(),
-            property: SCHEMAS_AUTO_REPLICATION,
-            replication_factor: RegistryConfig::REPLICATION_FACTOR,
-        });
-
-        let is_enabled = |topic: &SystemTopic| {
-            let key = broker::find(topic.property).expect("the key is in the table of broker properties");
-            matches!(self.layers().effective(key, None), Some((ConfigValue::Boolean(true), _)))
-        };
-        coordinators.into_iter().chain(schemas).filter(is_enabled).collect()
-    }
-
-    fn expand(&mut self, system: &SystemTopic) {
-        let Some(topic) = self.image.topics.by_name(&system.name).cloned() else { return };
-        let target_count = usize::try_from(system.replication_factor).unwrap_or(1);
-
-        // Nothing would repeat the expansion when a broker's maintenance ends.
-        let is_open = |node: &NodeId| BrokerStatus { is_in_maintenance: false, ..self.status(*node) }.is_last_resort();
-        let brokers: Vec<NodeId> = self.image.brokers.keys().copied().filter(is_open).collect();
-        let target_count = target_count.min(brokers.len());
-        let mut load = self.log_dir_load();
-
-        let config = self.election_config(&topic, &mut None);
-        let mut changes = Vec::new();
-        for (id, partition) in topic.iter().filter(|(_, partition)| partition.removing.is_empty()) {
-            if partition.replicas.len() >= target_count {
-                continue;
-            }
-
-            let replicas = self.expanded_replicas(id, partition, &brokers, target_count);
-            let next = reassigned(partition, replicas, &mut load);
-            changes.extend(self.plan_change(&topic, id, next, config, Preference::Leader, Excluded::default()));
-        }
-
-        self.emit_all(changes);
-    }
-
-    /// Returns a partition's replicas, with enough of `brokers` added to reach `target_count`.
-    fn expanded_replicas(
-        &self,
-        id: PartitionId,
-        partition: &Partition,
-        brokers: &[NodeId],
-        target_count: usize,
-    ) -> Vec<NodeId> {
-        let mut replicas = partition.replicas.clone();
-        while replicas.len() < target_count {
-            let Some(next) = self.next_replica(&replicas, brokers, id.get().unsigned_abs()) else { break };
-            replicas.push(next);
-        }
-
-        // Rotate the preferred leader, so that every broker coordinates some groups or transactional ids after a leader
-        // rebalance.
-        let rotation = usize::try_from(id.get()).unwrap_or(0) % replicas.len();
-        replicas.sort_unstable();
-        replicas.rotate_left(rotation);
-        replicas
-    }
-
-    /// Picks a broker for an additional replica, preferring a rack that the partition does not use yet.
-    fn next_replica(&self, replicas: &[NodeId], brokers: &[NodeId], rotation: u32) -> Option<NodeId> {
-        let rack = |node: &NodeId| self.image.brokers.get(node).and_then(|broker| broker.rack.as_ref());
-        let free: Vec<NodeId> = brokers.iter().copied().filter(|node| !replicas.contains(node)).collect();
-        let is_in_unused_rack = |node: &&NodeId| !replicas.iter().any(|replica| rack(replica) == rack(node));
-        let in_other_racks: Vec<NodeId> = free.iter().filter(is_in_unused_rack).copied().collect();
-
-        let candidates = if in_other_racks.is_empty() { free } else { in_other_racks };
-        let rotation = usize::try_from(rotation).unwrap_or(0).checked_rem(candidates.len())?;
-        candidates.get(rotation).copied()
-    }
+fn can_grow(partition: &Partition, wanted_replicas: usize, open: &[NodeId]) -> bool {
+    let replicas = partition.replicas.len().saturating_sub(partition.removing.len());
+    replicas < wanted_replicas && open.iter().any(|node| !partition.replicas.contains(node))
 }

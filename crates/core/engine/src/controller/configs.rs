@@ -14,13 +14,12 @@ use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsRespons
 use ottla_protocol::messages::incremental_alter_configs_request::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_response::{self, IncrementalAlterConfigsResponse};
 
-use super::features::MIN_INSYNC_REPLICAS;
 use super::{Controller, operation_state};
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::cordoned::CORDONED_LOG_DIRS;
 use crate::config::{
-    ConfigMap, ConfigType, ConfigValue, ElectionConfig, Layers, NodeConfig, REMOTE_STORAGE_URL, Scope, Source, Status,
-    UpdateMode, Validate as _, broker, is_reconfigurable, topic, unprefixed,
+    ConfigMap, ConfigType, ConfigValue, ElectionConfig, Layers, MIN_INSYNC_REPLICAS, NodeConfig, REMOTE_STORAGE_URL,
+    Scope, Source, Status, UpdateMode, Validate as _, broker, is_reconfigurable, topic, unprefixed,
 };
 use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType, names};
 
@@ -255,10 +254,14 @@ impl Controller {
     ) {
         let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
         let maintenance_before = self.settings.maintenance.clone();
+        let had_auto_replication = self.layers().has_auto_replication();
         for (name, value) in records {
             self.set_config(resource.clone(), &name, value);
         }
 
+        if self.layers().has_auto_replication() != had_auto_replication {
+            self.apply_auto_replication();
+        }
         if self.settings.maintenance != maintenance_before {
             self.apply_maintenance(&maintenance_before);
         }
@@ -271,6 +274,7 @@ impl Controller {
     }
 
     /// With ELR enabled, `min.insync.replicas` must have a cluster-level value and no broker-level overrides (KIP-966).
+    /// With [automatic replication](super::auto_replication), the brokers agree without a cluster-level value too.
     fn check_min_insync_replicas(&self, resource: &ConfigResource, records: &[(String, Option<String>)]) -> Outcome {
         if !self.has_eligible_leader_replicas() {
             return Ok(());
@@ -285,7 +289,7 @@ impl Controller {
                 "Broker-level min.insync.replicas cannot be altered while ELR is enabled: set it for the whole \
                  cluster.",
             )
-        } else if value.is_none() {
+        } else if value.is_none() && !self.layers().has_auto_replication() {
             reject("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
         } else {
             Ok(())

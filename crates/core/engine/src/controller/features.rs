@@ -1,16 +1,14 @@
 //! Finalization of the cluster's feature levels (KIP-584).
 
-use alloc::string::{String, ToString as _};
+use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_protocol::messages::{ConfigRecord, FeatureLevelRecord, MetadataRecord};
+use ottla_protocol::messages::{FeatureLevelRecord, MetadataRecord};
 
 use super::Controller;
-use crate::config::{ConfigMap, Layers, broker, format_value};
+use super::auto_replication::ClusterAge;
+use crate::config::{ConfigMap, Layers, MIN_INSYNC_REPLICAS, broker, format_value};
 use crate::metadata::{ConfigResource, ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, ResourceType};
-
-/// The config that must have a cluster-level value when ELR is enabled.
-pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 impl Controller {
     /// Writes a new cluster's first records: the bootstrap metadata from formatting if present, otherwise the latest
@@ -28,6 +26,7 @@ impl Controller {
             }
         }
 
+        self.initialize_auto_replication(ClusterAge::New);
         self.ensure_cluster_min_insync_replicas();
     }
 
@@ -62,25 +61,33 @@ impl Controller {
     }
 
     /// With ELR enabled, makes `min.insync.replicas` the same on all brokers, as Apache Kafka does. Removes the
-    /// broker-level overrides. If there is no cluster-level value yet, copies it from `server.properties`.
+    /// broker-level overrides. If there is no cluster-level value yet, copies it from `server.properties`, unless
+    /// the value is [automatic](super::auto_replication).
     pub(super) fn ensure_cluster_min_insync_replicas(&mut self) {
         if !self.has_eligible_leader_replicas() {
             return;
         }
 
-        if !self.image.configs.get(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
-            let key = broker::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of broker properties");
-            let none = ConfigMap::new();
-            let configured = Layers { broker: &none, cluster: &none, properties: &self.config.properties };
-            let value = configured.effective(key, None).map(|(value, _)| format_value(key, &value));
-            self.set_min_insync_replicas(&ConfigResource::cluster(), value);
+        if !self.layers().has_auto_replication() {
+            self.copy_min_insync_replicas();
         }
 
         let is_broker = |resource: &ConfigResource| resource.kind == ResourceType::Broker && !resource.name.is_empty();
         let overrides =
             self.image.configs.iter().filter(|(it, values)| is_broker(it) && values.contains_key(MIN_INSYNC_REPLICAS));
         for broker in overrides.map(|(resource, _)| resource.clone()).collect::<Vec<_>>() {
-            self.set_min_insync_replicas(&broker, None);
+            self.set_config(broker, MIN_INSYNC_REPLICAS, None);
+        }
+    }
+
+    /// Makes this node's `min.insync.replicas` the cluster-level value, unless there is one.
+    pub(super) fn copy_min_insync_replicas(&mut self) {
+        if !self.image.configs.get(&ConfigResource::cluster()).contains_key(MIN_INSYNC_REPLICAS) {
+            let key = broker::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of broker properties");
+            let none = ConfigMap::new();
+            let configured = Layers { broker: &none, cluster: &none, properties: &self.config.properties };
+            let value = configured.effective(key, None).map(|(value, _)| format_value(key, &value));
+            self.set_config(ConfigResource::cluster(), MIN_INSYNC_REPLICAS, value);
         }
     }
 
@@ -88,18 +95,12 @@ impl Controller {
     /// cluster-level value takes precedence.
     pub(crate) fn overridden_min_insync_replicas(&self) -> Option<(&str, &str)> {
         let configured = self.config.properties.get(MIN_INSYNC_REPLICAS)?;
-        let effective = self.image.configs.get(&ConfigResource::cluster()).get(MIN_INSYNC_REPLICAS)?;
+        let effective = match self.image.configs.get(&ConfigResource::cluster()).get(MIN_INSYNC_REPLICAS) {
+            Some(value) => value,
+            None if self.layers().has_auto_replication() => "2 with three replicas, and otherwise 1",
+            None => return None,
+        };
         (configured.trim() != effective).then_some((configured, effective))
-    }
-
-    fn set_min_insync_replicas(&mut self, resource: &ConfigResource, value: Option<String>) {
-        self.emit(ConfigRecord {
-            resource_type: ResourceType::Broker.code(),
-            resource_name: resource.name.clone(),
-            name: MIN_INSYNC_REPLICAS.to_string(),
-            value,
-            ..Default::default()
-        });
     }
 }
 

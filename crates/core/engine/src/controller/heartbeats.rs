@@ -165,7 +165,7 @@ impl Controller {
         });
 
         self.elect_missing_leaders(Some(node));
-        self.expand_system_topics();
+        self.balancer.check_growth();
     }
 
     /// Fences a broker, removing it from its leaderships and ISRs. Without ELR, the last member of an ISR stays in it.

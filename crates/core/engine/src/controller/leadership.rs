@@ -189,7 +189,7 @@ impl Controller {
         };
 
         let rules = Rules {
-            min_insync_replicas: config.min_insync_replicas as usize,
+            min_insync_replicas: config.min_insync_replicas,
             allows_unclean: config.unclean_leader_election_enable,
             has_eligible_replicas: self.has_eligible_leader_replicas(),
             preference,

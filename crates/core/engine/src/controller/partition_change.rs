@@ -26,11 +26,12 @@ use alloc::vec::Vec;
 
 use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::extension::status::{BrokerStatus, LeaderRank};
+use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::wire::UnknownTags;
 
-use crate::metadata::{NO_LEADER, Partition, node_ids_to_wire};
+use crate::metadata::{NO_LEADER, Partition, mark_chosen_factor, node_ids_to_wire};
 
 /// The normal leader recovery state (KIP-704).
 pub(super) const RECOVERED: i8 = 0;
@@ -55,7 +56,7 @@ pub(super) enum Preference {
 /// The settings and constraints for one partition change.
 pub(super) struct Rules<'a> {
     /// The topic's `min.insync.replicas`.
-    pub(super) min_insync_replicas: usize,
+    pub(super) min_insync_replicas: MinInsyncReplicas,
     /// The topic's `unclean.leader.election.enable`.
     pub(super) allows_unclean: bool,
     /// Whether ELR is enabled. If not, the last replica stays in the ISR.
@@ -182,7 +183,7 @@ fn next_last_known_elr(before: &Partition, next: &Partition, rules: &Rules<'_>) 
 }
 
 /// Completes a reassignment if its new replicas are in sync, and the partition can do without the old ones (KIP-455).
-pub(super) fn complete_reassignment(next: &mut Partition, min_insync_replicas: usize) {
+pub(super) fn complete_reassignment(next: &mut Partition, min_insync_replicas: MinInsyncReplicas) {
     if !next.is_reassigning() || !next.adding.iter().all(|node| next.isr.contains(node)) {
         return;
     }
@@ -199,7 +200,7 @@ pub(super) fn complete_reassignment(next: &mut Partition, min_insync_replicas: u
 }
 
 /// Returns whether a move can end although some of the replicas that it keeps may be out of sync (KAFKA-19975).
-fn can_complete(moving: &Partition, completed: &Partition, min_insync_replicas: usize) -> bool {
+fn can_complete(moving: &Partition, completed: &Partition, min_insync_replicas: MinInsyncReplicas) -> bool {
     // A replica that is removed without a replacement may be all that stands in for the missing ones.
     let lowers_replication_factor = moving.adding.len() < moving.removing.len();
     if completed.isr.is_empty() || (lowers_replication_factor && completed.isr.len() < completed.replicas.len()) {
@@ -326,6 +327,11 @@ fn build_change_record(before: &Partition, next: &Partition) -> Option<Partition
     let changed = |before: &[NodeId], next: &[NodeId]| (before != next).then(|| node_ids_to_wire(next));
     let has_lost_replica = before.replicas.iter().any(|node| !next.replicas.contains(node));
 
+    let mut tags = if before.losses == next.losses { UnknownTags::NONE } else { next.losses.to_fields() };
+    if next.has_chosen_factor && !before.has_chosen_factor {
+        mark_chosen_factor(&mut tags);
+    }
+
     let unchanged = PartitionChangeRecord::default();
     let record = PartitionChangeRecord {
         isr: changed(&before.isr, &next.isr),
@@ -345,7 +351,7 @@ fn build_change_record(before: &Partition, next: &Partition) -> Option<Partition
         directories: (before.directories != next.directories).then(|| next.directories.clone()),
         eligible_leader_replicas: changed(&before.eligible_leader_replicas, &next.eligible_leader_replicas),
         last_known_elr: changed(&before.last_known_elr, &next.last_known_elr),
-        unknown_tagged_fields: if before.losses == next.losses { UnknownTags::NONE } else { next.losses.to_fields() },
+        unknown_tagged_fields: tags,
         ..Default::default()
     };
     (record != unchanged).then_some(record)

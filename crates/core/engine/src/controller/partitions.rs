@@ -13,6 +13,7 @@ use ottla_protocol::messages::create_partitions_response::{CreatePartitionsRespo
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
+use super::topics::NewPartitions;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::metadata::{InternalTopic, MetadataCause, TopicRef, Viewer, names};
 
@@ -98,7 +99,10 @@ impl Controller {
 
         if !validate_only {
             let first = i32::try_from(current).expect("a topic's partition count fits in an i32");
-            self.write_partitions(id, first, LeaderEpoch::new(0), assignment, load);
+            let sibling = self.image.topics.by_id(id).and_then(|topic| topic.partitions.first());
+            let has_chosen_factor = sibling.is_some_and(|partition| partition.has_chosen_factor);
+            let new = NewPartitions { assignment, leader_epoch: LeaderEpoch::new(0), has_chosen_factor };
+            self.write_partitions(id, first, new, load);
         }
 
         Ok(())

@@ -43,7 +43,7 @@ impl Controller {
     }
 
     /// Returns the brokers that can get new replicas.
-    fn placement_candidates(&self) -> Vec<Candidate> {
+    pub(super) fn placement_candidates(&self) -> Vec<Candidate> {
         let mut usable = Vec::new();
         for (node, broker) in &self.image.brokers {
             let status = self.status(*node);
@@ -85,6 +85,7 @@ impl Controller {
             eligible_leader_replicas: Vec::new(),
             last_known_elr: Vec::new(),
             losses: Losses::default(),
+            has_chosen_factor: false,
         })
     }
 

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
+use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::messages::alter_partition_reassignments_request::{
@@ -79,7 +80,7 @@ impl Controller {
 
         let id = PartitionId::new(requested.partition_index);
         let partition = topic.partition(id).ok_or_else(|| unknown(format!("partition {name}:{id}")))?;
-        let next = match &requested.replicas {
+        let mut next = match &requested.replicas {
             None => cancelled(partition)?,
             Some(replicas) => {
                 let replicas: Vec<NodeId> = replicas.iter().map(|node| NodeId::new(*node)).collect();
@@ -97,14 +98,12 @@ impl Controller {
             }
         };
 
-        let targets_before = partition.target_replicas();
-        let targets_after = next.target_replicas();
+        next.has_chosen_factor |= chooses_factor(&partition.target_replicas(), &next.target_replicas());
         let change = self.plan_reassignment(topic, id, partition, next)?;
         if let Some(change) = change {
             self.emit(change);
         }
 
-        self.on_explicit_reassignment(name, &targets_before, &targets_after);
         self.disown_move(name, id);
         Ok(())
     }
@@ -126,7 +125,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         }
 
-        if stops_writes(before, &next, config.min_insync_replicas as usize) {
+        if stops_writes(before, &next, config.min_insync_replicas) {
             let message = format!(
                 "Unable to change the reassignment of {}:{id} because a replica that it has added is needed for \
                  min.insync.replicas. Keep that replica in the target, or wait until another replica is in sync.",
@@ -163,6 +162,12 @@ impl Controller {
     }
 }
 
+/// Returns whether a reassignment limits the number of replicas. A move to other brokers does not: `cluster heal`,
+/// `broker remove` and other tools move every topic.
+fn chooses_factor(before: &[NodeId], after: &[NodeId]) -> bool {
+    after.len() < before.len() || after == before
+}
+
 /// Returns whether `next` keeps a replica that has all committed records, which means a member of the ISR or ELR. If
 /// the ISR and ELR are both empty, a member of the last known ELR is enough. Also returns `true` if all three lists are
 /// empty.
@@ -175,7 +180,7 @@ pub(super) fn keeps_complete_replica(before: &Partition, next: &Partition) -> bo
 }
 
 /// Returns whether the partition accepts `acks=all` writes, and would reject them after the change.
-fn stops_writes(before: &Partition, next: &Partition, min_insync_replicas: usize) -> bool {
+fn stops_writes(before: &Partition, next: &Partition, min_insync_replicas: MinInsyncReplicas) -> bool {
     let mut after = next.clone();
     complete_reassignment(&mut after, min_insync_replicas);
 

@@ -117,6 +117,6 @@ impl Controller {
         for node in self.settings.maintenance.clone() {
             self.reelect_leaders_on(node);
         }
-        self.expand_system_topics();
+        self.balancer.check_growth();
     }
 }

@@ -29,9 +29,15 @@ use crate::metadata::{InternalTopic, MetadataCause, ResourceType, names};
 struct NewTopic {
     name: String,
     id: TopicId,
-    assignment: Vec<Vec<NodeId>>,
     overrides: ConfigMap,
-    leader_epoch: LeaderEpoch,
+    partitions: NewPartitions,
+}
+
+/// The partitions of a new topic, or those that are added to one.
+pub(super) struct NewPartitions {
+    pub(super) assignment: Vec<Vec<NodeId>>,
+    pub(super) leader_epoch: LeaderEpoch,
+    pub(super) has_chosen_factor: bool,
 }
 
 impl Controller {
@@ -70,11 +76,7 @@ impl Controller {
                     let result = self.success_result(&new, &mut described);
                     if !request.validate_only {
                         self.write_topic(new, &mut load);
-                        if topic.assignments.is_empty() {
-                            self.expand_new_topic(&topic.name);
-                        } else {
-                            self.on_explicit_assignment(&topic.name);
-                        }
+                        self.grow_new_topic(&topic.name);
                     }
 
                     result
@@ -100,7 +102,8 @@ impl Controller {
 
         let leader_epoch = super::restored_topics::first_leader_epoch(topic, &overrides)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
-        if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {
+        let internal = InternalTopic::by_name(&topic.name, &self.config);
+        if let Some(internal) = internal {
             internal.prepare_creation(assignment.len(), &mut overrides, &self.layers())?;
         }
 
@@ -110,8 +113,13 @@ impl Controller {
         self.admit_topic(&topic.name, &assignment, &overrides, cause)?;
         *budget = remaining;
 
+        // A broker requests an internal topic with as many replicas as are possible at that time.
+        let is_factor_set = topic.replication_factor != -1 || self.config.default_replication_factor.is_some();
+        let has_chosen_factor = !topic.assignments.is_empty() || (is_factor_set && internal.is_none());
+        let partitions = NewPartitions { assignment, leader_epoch, has_chosen_factor };
+
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
-        Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides, leader_epoch })
+        Ok(NewTopic { name: topic.name.clone(), id, overrides, partitions })
     }
 
     fn check_name(&self, topic: &CreatableTopic, is_validation: bool) -> Result<(), ApiError> {
@@ -158,7 +166,7 @@ impl Controller {
 
     fn assign(&mut self, topic: &CreatableTopic) -> Result<Vec<Vec<NodeId>>, ApiError> {
         let factor = if topic.replication_factor == -1 {
-            self.config.default_replication_factor
+            self.config.default_replication_factor.unwrap_or_else(|| self.automatic_replication_factor())
         } else {
             topic.replication_factor
         };
@@ -258,30 +266,34 @@ impl Controller {
     fn success_result(
         &self,
         new: &NewTopic,
-        described: &mut Option<(ConfigMap, Vec<CreatableTopicConfigs>)>,
+        described: &mut Option<(ConfigMap, usize, Vec<CreatableTopicConfigs>)>,
     ) -> CreatableTopicResult {
+        let assignment = &new.partitions.assignment;
+        let factor = assignment.first().map_or(0, Vec::len);
         let configs = match described.take() {
-            Some((overrides, configs)) if overrides == new.overrides => configs,
-            _ => self.describe_configs(&new.overrides),
+            Some((overrides, known_factor, configs)) if overrides == new.overrides && known_factor == factor => configs,
+            _ => self.describe_configs(&new.overrides, factor),
         };
-        *described = Some((new.overrides.clone(), configs.clone()));
+        *described = Some((new.overrides.clone(), factor, configs.clone()));
 
         CreatableTopicResult {
             name: new.name.clone(),
             topic_id: new.id,
             error_code: ErrorCode::None as i16,
             error_message: None,
-            num_partitions: i32::try_from(new.assignment.len()).unwrap_or(i32::MAX),
-            replication_factor: new.assignment.first().map_or(0, |r| i16::try_from(r.len()).unwrap_or(i16::MAX)),
+            num_partitions: i32::try_from(assignment.len()).unwrap_or(i32::MAX),
+            replication_factor: i16::try_from(factor).unwrap_or(i16::MAX),
             configs: Some(configs),
             ..Default::default()
         }
     }
 
-    fn describe_configs(&self, overrides: &ConfigMap) -> Vec<CreatableTopicConfigs> {
+    fn describe_configs(&self, overrides: &ConfigMap, replication_factor: usize) -> Vec<CreatableTopicConfigs> {
         let layers = self.layers();
-        let entries = topic_entries(&layers, overrides);
-        let configs = entries.map(|entry| CreatableTopicConfigs {
+        let mut entries = Vec::from_iter(topic_entries(&layers, overrides));
+        entries.iter_mut().for_each(|entry| entry.resolve_min_isr(&layers, overrides, replication_factor));
+
+        let configs = entries.into_iter().map(|entry| CreatableTopicConfigs {
             name: entry.name.to_string(),
             value: entry.value,
             read_only: false,
@@ -304,22 +316,16 @@ impl Controller {
             });
         }
 
-        self.write_partitions(new.id, 0, new.leader_epoch, new.assignment, load);
+        self.write_partitions(new.id, 0, new.partitions, load);
     }
 
     /// Emits the records for a topic's new partitions, starting at index `first`.
-    pub(super) fn write_partitions(
-        &mut self,
-        topic: TopicId,
-        first: i32,
-        leader_epoch: LeaderEpoch,
-        assignment: Vec<Vec<NodeId>>,
-        load: &mut LogDirLoad,
-    ) {
-        for (id, replicas) in (first..).map(PartitionId::new).zip(assignment) {
+    pub(super) fn write_partitions(&mut self, topic: TopicId, first: i32, new: NewPartitions, load: &mut LogDirLoad) {
+        for (id, replicas) in (first..).map(PartitionId::new).zip(new.assignment) {
             let mut partition =
                 self.new_partition(replicas, load).expect("a validated assignment has an active replica");
-            partition.leader_epoch = leader_epoch;
+            partition.leader_epoch = new.leader_epoch;
+            partition.has_chosen_factor = new.has_chosen_factor;
             self.emit(partition.to_record(topic, id));
         }
     }

@@ -5,7 +5,11 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use crate::config::{ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, Source, broker, format_value, topic};
+use ottla_protocol::health::MinInsyncReplicas;
+
+use crate::config::{
+    ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, MIN_INSYNC_REPLICAS, Source, broker, format_value, topic,
+};
 use crate::interface::event::Logger;
 
 /// One config of a resource, with its effective value.
@@ -20,6 +24,19 @@ pub(crate) struct ConfigEntry {
     pub(crate) synonyms: Vec<LayerValue>,
     pub(crate) kind: ConfigType,
     pub(crate) doc: &'static str,
+}
+
+impl ConfigEntry {
+    /// If this is a topic's automatic `min.insync.replicas`, gives it the value for the topic's replication factor.
+    pub(crate) fn resolve_min_isr(&mut self, layers: &Layers<'_>, overrides: &ConfigMap, replication_factor: usize) {
+        if self.name == MIN_INSYNC_REPLICAS && layers.min_insync_replicas(overrides) == MinInsyncReplicas::Automatic {
+            let value = MinInsyncReplicas::Automatic.for_replicas(replication_factor).to_string();
+            self.synonyms.retain(|layer| layer.source == Source::Default);
+            self.synonyms.iter_mut().for_each(|layer| layer.value.clone_from(&value));
+            self.value = Some(value);
+            self.source = Source::Default;
+        }
+    }
 }
 
 /// Builds the entry for one config key. `own` holds the overrides of the topic, group or client-metrics subscription,

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
@@ -19,7 +20,8 @@ use super::View;
 use super::config_entries::{ConfigEntry, entry, listener_entry, logger_entry, topic_entries};
 use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
 use crate::config::{
-    CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Layers, Source, UpdateMode, broker, topic, unprefixed,
+    BALANCER_MODE, CLIENT_METRICS, ConfigKey, ConfigMap, DEFAULT_REPLICATION_FACTOR, GROUP, Layers, Source, UpdateMode,
+    broker, topic, unprefixed,
 };
 use crate::interface::event::Loggers;
 use crate::metadata::image::{ConfigResource, ResourceType};
@@ -104,12 +106,41 @@ fn entries(
             .collect(),
     };
 
-    for (entry, _) in entries.iter_mut().filter(|(entry, _)| entry.source == Source::Default) {
-        if let Some(bytes) = view.config.memory.derived_default(&entry.name) {
-            entry.value = Some(bytes.to_string());
+    let replication_factor = replication_factor(view, &resource);
+    for (entry, _) in &mut entries {
+        entry.resolve_min_isr(&below, overrides, replication_factor);
+        if entry.source == Source::Default
+            && let Some(value) = derived_default(view, &entry.name)
+        {
+            entry.value = Some(value);
         }
     }
     Ok(entries)
+}
+
+/// Returns the lowest replication factor of a topic's partitions. For another resource, returns that of a new topic.
+fn replication_factor(view: View<'_>, resource: &ConfigResource) -> usize {
+    let topic = if resource.kind == ResourceType::Topic { view.image.topics.by_name(&resource.name) } else { None };
+    let partitions = topic.iter().flat_map(|topic| topic.partitions.iter());
+    let lowest = partitions.map(|partition| partition.replication().replication_factor()).min();
+    lowest.unwrap_or_else(|| default_replication_factor(view))
+}
+
+fn default_replication_factor(view: View<'_>) -> usize {
+    match view.config.default_replication_factor {
+        Some(factor) => usize::try_from(factor).unwrap_or(0),
+        None => view.image.brokers.len().clamp(1, SAFE_REPLICAS),
+    }
+}
+
+/// Returns the default of a broker property, if it depends on the machine or on the cluster. Tools such as Debezium
+/// create their topics with the `default.replication.factor` that they read here.
+fn derived_default(view: View<'_>, name: &str) -> Option<String> {
+    match name {
+        DEFAULT_REPLICATION_FACTOR => Some(default_replication_factor(view).to_string()),
+        BALANCER_MODE => layers(view.image, view.config).has_auto_replication().then(|| "on".into()),
+        _ => view.config.memory.derived_default(name).map(|bytes| bytes.to_string()),
+    }
 }
 
 /// Returns the entries of the properties that are set for one listener, each with its read-only flag.

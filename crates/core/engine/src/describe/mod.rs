@@ -24,7 +24,7 @@ pub(crate) use self::config_entries::topic_entries;
 pub(crate) use self::deferred::try_defer;
 pub(crate) use self::metadata::topics_by_name;
 use crate::api::{Api as _, MetadataBody, is_invalid_metadata_request};
-use crate::config::NodeConfig;
+use crate::config::{Listener, NodeConfig};
 use crate::interface::event::Loggers;
 use crate::interface::input::Request;
 use crate::metadata::image::{Broker, Image, Partition};
@@ -93,14 +93,18 @@ impl View<'_> {
     fn address(&self, node: NodeId, broker: &Broker) -> Option<(String, i32)> {
         let endpoint = broker.endpoints.get(&*self.request.origin.listener)?;
         let own = self.config.listeners.iter().find(|listener| listener.name == *self.request.origin.listener);
-        if node == self.config.node_id && own.is_some_and(|listener| listener.advertised.is_none()) {
-            // The listener has no advertised address. Return the address that the client connected to, which is known
-            // to work.
+        if node == self.config.node_id && own.is_some_and(|listener| self.may_advertise_dialled(listener)) {
+            // The address that the client has connected to is known to work.
             let (host, port) = &self.request.origin.dialled;
             return Some((host.to_string(), i32::from(*port)));
         }
 
         Some((endpoint.host.clone(), i32::from(endpoint.port)))
+    }
+
+    /// The brokers of a cluster must all report the same address for each other, but a lone one need not.
+    fn may_advertise_dialled(&self, listener: &Listener) -> bool {
+        listener.advertised.is_none() || (self.config.has_guessed_address(listener) && self.image.brokers.len() == 1)
     }
 
     /// Returns an active broker to report as the controller. Any broker will do, because every broker accepts

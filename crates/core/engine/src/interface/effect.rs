@@ -20,7 +20,7 @@ use ottla_protocol::remote::RemoteJob;
 
 use crate::config::ConfigMap;
 use crate::interface::input::{Input, Origin, RequestId};
-use crate::interface::peer::Call;
+use crate::interface::peer::{Call, Endpoint};
 
 /// How the driver completes a request.
 #[derive(Debug, Clone)]
@@ -162,6 +162,18 @@ pub enum Effect {
     /// The node picked its id automatically, but another new node registered the same id first. The node must stop, and
     /// can start over with a different id.
     IdTaken,
+    /// The node is the voter of another cluster that has lost its disk (ADR 0045). It has stopped. If it has not been
+    /// [ready](Self::Ready), it has no data, and can start over as a member of that cluster.
+    Claimed(Box<Claim>),
+}
+
+/// A cluster whose leader calls a node as one of its voters.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Claim {
+    /// The cluster's id.
+    pub cluster_id: String,
+    /// The leader's controller address.
+    pub leader: Endpoint,
 }
 
 /// The effects of a step, in order.

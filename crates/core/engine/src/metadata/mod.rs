@@ -26,7 +26,7 @@ pub(crate) use features::{
     TRANSACTION_VERSION,
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
-pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
+pub(crate) use image::{NO_LEADER, PartitionEntry, has_chosen_factor, mark_chosen_factor, node_ids_to_wire};
 pub(crate) use image::{OTTLA_BROKER, memory_level};
 pub(crate) use internal_topic::InternalTopic;
 pub(crate) use leader_hint::LeaderHint;

@@ -14,6 +14,7 @@
 //! | `Running` | `StopWithCluster` | `Running` | the broker completes parked requests |
 //! | `Running` | the broker has stopped and nothing is in flight | `Stopped` | emit `Effect::Stopped` |
 //! | any | the metadata log fails or is inconsistent | `Stopped` | emit `Effect::Fatal` |
+//! | any | another cluster calls this node as its voter | `Stopped` | emit `Effect::Claimed` |
 
 mod authorize;
 mod broker_connections;
@@ -209,6 +210,8 @@ impl Node {
             if let Err(Fatal(message)) = self.handle_and_route(input, &mut io) {
                 self.state = RunState::Stopped;
                 io.effects.push(Effect::Fatal(message));
+            }
+            if self.state == RunState::Stopped {
                 return;
             }
         }

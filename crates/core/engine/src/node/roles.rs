@@ -5,10 +5,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::memory::PoolLimits;
 use ottla_protocol::messages::ResponseBody;
 
-use super::{Io, Node, envelope};
+use super::{Io, Node, RunState, envelope};
 use crate::api::ApiError;
 use crate::controller::{Controller, ControllerRequest, ControllerResponse, Requester};
 use crate::interface::effect::{Deferred, Effect, Response};
@@ -78,6 +79,10 @@ impl Node {
             self.raft.mark_registered();
         }
 
+        if self.static_config.has_implicit_controller {
+            self.raft.set_other_controllers(self.count_other_controllers());
+        }
+
         self.finish_voter_recovery(io);
         self.stop_if_removed(io);
         self.check_missing_controller(io);
@@ -92,6 +97,12 @@ impl Node {
         self.send_outbound(io);
         self.quorum_deadline = self.find_quorum_deadline();
         Ok(())
+    }
+
+    fn count_other_controllers(&self) -> usize {
+        let image = self.metadata.image();
+        let is_down = |node: &NodeId| image.brokers.get(node).is_some_and(|broker| broker.is_fenced);
+        image.controllers.keys().filter(|node| **node != self.config.node_id && !is_down(node)).count()
     }
 
     pub(super) fn find_quorum_deadline(&self) -> Option<Mono> {
@@ -302,6 +313,11 @@ impl Node {
                     Input::SnapshotEncoded(id, snapshot_file::write(id, quorum, &records, last_timestamp, now))
                 })));
             }
+            RaftEvent::Claimed(claim) => {
+                self.state = RunState::Stopped;
+                io.effects.push(Effect::Claimed(claim.into()));
+            }
+            RaftEvent::Failed(fatal) => return Err(fatal),
             RaftEvent::Recovering => self.report(MetadataEventKind::VoterRecovering { node: self.config.node_id }, io),
             RaftEvent::Damaged(detail) => {
                 self.report(MetadataEventKind::MetadataDamaged { node: self.config.node_id, detail }, io);

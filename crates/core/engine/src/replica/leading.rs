@@ -166,12 +166,12 @@ impl Replica {
         if self.role.has_eligible_replicas() {
             return self.min_isr_with_adding();
         }
-        self.replication().min_isr(self.config.min_insync_replicas as usize)
+        self.replication().min_isr(self.config.min_insync_replicas)
     }
 
     /// Returns the min ISR by Apache Kafka's rule, which also counts the replicas that are being added.
     fn min_isr_with_adding(&self) -> usize {
-        Replication { adding: 0, ..self.replication() }.min_isr(self.config.min_insync_replicas as usize)
+        Replication { adding: 0, ..self.replication() }.min_isr(self.config.min_insync_replicas)
     }
 
     /// Returns the partition's counts. Only a leader knows the ISR.

@@ -98,11 +98,11 @@ impl Harness {
         Self::of(&hosted(Some(ME), 3, 1), 1, flush_messages, state)
     }
 
-    fn of(hosted: &HostedPartition, min_insync_replicas: u32, flush_messages: Option<u64>, state: LogState) -> Self {
+    fn of(hosted: &HostedPartition, min_insync_replicas: usize, flush_messages: Option<u64>, state: LogState) -> Self {
         let config = TopicConfig {
             log: Arc::new(LogConfig { flush_messages, ..LogConfig::default() }),
             is_restoring: false,
-            min_insync_replicas,
+            min_insync_replicas: min_insync_replicas.into(),
             unclean_leader_election_enable: false,
             accepts_dead_letters: false,
             max_decompressed_message_bytes: 1 << 30,

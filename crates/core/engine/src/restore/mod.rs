@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{DeletedTopic, LogId};
@@ -21,13 +22,17 @@ use ottla_protocol::messages::{
     TopicRecord,
 };
 use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
+use ottla_protocol::wire::UnknownTags;
 
 pub use self::issued::IssuedIds;
 pub use self::offsets::limit_to_losses;
 pub use self::share_groups::ShareGroups;
 use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults};
-use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
+use crate::metadata::{
+    ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, has_chosen_factor, mark_chosen_factor,
+    topic_config,
+};
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::{Content, VersionedRecord};
 use crate::quorum::raft::peers::ReplicaKey;
@@ -258,6 +263,11 @@ fn is_restored(config: &ConfigRecord) -> bool {
         return true;
     }
 
+    // Without it, `min.insync.replicas` would fall back to 1.
+    if config.name == AUTO_REPLICATION {
+        return true;
+    }
+
     // A mirror's generation must not go back, because its process may still be running.
     if config.name == MIRROR_GENERATION {
         return MirrorId::of_state_topic(&config.resource_name).is_some();
@@ -274,10 +284,17 @@ fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], positio
     let PartitionRecord { topic_id, partition_id, .. } = *source;
     let node = target.node.get();
     let log = &target.logs[&LogId { topic_id, partition: PartitionId::new(partition_id) }];
-    let count = source.replicas.len().saturating_sub(source.removing_replicas.len()).clamp(1, others.len() + 1);
+    let source_count = source.replicas.len().saturating_sub(source.removing_replicas.len());
+    let count = source_count.clamp(1, others.len() + 1);
     let followers = others.iter().copied().cycle().skip(position / count % others.len().max(1)).take(count - 1);
     let mut replicas: Vec<i32> = [node].into_iter().chain(followers).collect();
     replicas.rotate_left(position % count);
+
+    // Nobody has chosen the lower factor of a smaller cluster.
+    let mut unknown_tagged_fields = UnknownTags::NONE;
+    if count == source_count && has_chosen_factor(&source.unknown_tagged_fields) {
+        mark_chosen_factor(&mut unknown_tagged_fields);
+    }
 
     PartitionRecord {
         topic_id,
@@ -288,6 +305,7 @@ fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], positio
         leader: NO_LEADER,
         leader_epoch: log.leader_epoch.get(),
         partition_epoch: 0,
+        unknown_tagged_fields,
         ..Default::default()
     }
 }

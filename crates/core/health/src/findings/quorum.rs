@@ -205,15 +205,19 @@ impl Finding for LaggingVoters {
 
 pub(crate) struct TooFewVoters {
     pub(crate) nodes: Vec<NodeId>,
+    /// Whether the cluster has enough brokers for three voters.
+    pub(crate) could_have_three: bool,
     pub(crate) is_static: bool,
 }
 
 impl Finding for TooFewVoters {
     const TITLE: &str = "Too few voters";
-    const SEVERITY: Severity = Severity::Notice;
+    const SEVERITY: Severity = Severity::Warning;
     const DOCS: &str = "The cluster has several brokers, but fewer than three voters. Without a controller, no leader \
-        is replaced and no ISR shrinks, so the loss of a voter can stop any topic. See [Change voters and \
+        is replaced and no ISR shrinks, so the loss of a voter can stop any topic. Two voters beside three or more \
+        brokers are a warning, because the quorum needs both. The other cases are notices. See [Change voters and \
         features](../reference/clusters.md#change-voters-and-features).";
+    const IS_VISIBLE_TO_NODES: bool = false;
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -222,6 +226,10 @@ impl Finding for TooFewVoters {
 
     fn sentence(&self) -> String {
         format!("The quorum needs {}, so the loss of one node can stop every topic.", name_nodes("voter", &self.nodes))
+    }
+
+    fn severity(&self) -> Severity {
+        if self.nodes.len() > 1 && self.could_have_three { Severity::Warning } else { Severity::Notice }
     }
 
     fn remedy(&self) -> Remedy {

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use ottla_protocol::balancer::AUTO_REPLICATION;
+use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_text::abbreviate;
 use ottla_text::shell::Command;
 
@@ -10,8 +12,6 @@ use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
 
-/// The replication factor that Kafka's documentation recommends.
-pub(crate) const USUAL_REPLICATION_FACTOR: usize = 3;
 /// Keeps a command short enough to read. The next check names the remaining topics.
 const MAX_TOPICS_PER_COMMAND: usize = 20;
 /// The same limit, for a command that takes only one topic.
@@ -19,17 +19,22 @@ const MAX_COMMANDS: usize = 5;
 
 pub(crate) struct TooFewReplicas {
     pub(crate) topics: Vec<Arc<str>>,
+    /// The lowest replication factor of their partitions.
+    pub(crate) replicas: usize,
     /// The replication factor that survives the loss of a node.
     pub(crate) needed: usize,
     pub(crate) brokers: usize,
+    /// Whether the controller is adding replicas, probably to these topics.
+    pub(crate) is_growing: bool,
 }
 
 impl Finding for TooFewReplicas {
     const TITLE: &str = "Too few replicas";
-    const SEVERITY: Severity = Severity::Notice;
+    const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "The cluster has several brokers, but a topic has one replica, or two that \
-        `min.insync.replicas` both requires. A cluster with a single broker cannot do better, and gets no such \
-        notice. See [Replication](../operate/cluster.md#replication).";
+        `min.insync.replicas` both requires. One replica on three or more brokers is a warning, because one lost disk \
+        takes its records. While the controller is still adding the default replicas, the cluster counts as degraded. \
+        The other cases are notices. See [Replication](../operate/cluster.md#replication).";
     const LESSON: Option<&str> = Some("explore/run/broker-crash");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -37,16 +42,37 @@ impl Finding for TooFewReplicas {
     }
 
     fn sentence(&self) -> String {
-        format!("The loss of one node would stop {}, for lack of replicas.", abbreviate(&self.topics))
+        let topics = abbreviate(&self.topics);
+        if self.replicas == 1 {
+            format!("The loss of one disk would take records of {topics}, for lack of replicas.")
+        } else {
+            format!("The loss of one node would stop {topics}, for lack of replicas.")
+        }
+    }
+
+    fn severity(&self) -> Severity {
+        if self.replicas > 1 || self.brokers < SAFE_REPLICAS {
+            Severity::Notice
+        } else if self.is_growing {
+            Severity::Degraded
+        } else {
+            Severity::Warning
+        }
     }
 
     fn remedy(&self) -> Remedy {
+        if self.is_growing {
+            let text =
+                "The controller adds the replicas by itself, as far as the brokers have space. Follow its moves:";
+            return Remedy::run(text, Command::new("partition status"));
+        }
+
         let mut text = String::new();
         if self.brokers < self.needed {
             text += &format!("First grow the cluster to {} brokers. ", self.needed);
         }
 
-        let factor = self.needed.max(self.brokers.min(USUAL_REPLICATION_FACTOR));
+        let factor = self.needed.max(self.brokers.min(SAFE_REPLICAS));
         let replicate = Command::new("partition replicate")
             .options("--topic", self.topics.iter().take(MAX_TOPICS_PER_COMMAND))
             .option("--replication-factor", factor);
@@ -93,5 +119,31 @@ impl Finding for MinIsrTooHigh {
             remedy = remedy.then("Do the same for the other topics, or lower the cluster's default if they use it.");
         }
         remedy
+    }
+}
+
+pub(crate) struct OldDefaults;
+
+impl Finding for OldDefaults {
+    const TITLE: &str = "Old defaults";
+    const SEVERITY: Severity = Severity::Notice;
+    const DOCS: &str = "The cluster was created by Apache Kafka or by an earlier version, so it moves no data by \
+        itself. With the defaults of a new cluster, its topics gain replicas up to three, and then need two in sync. \
+        Self-healing is on. Set the config to `false` to keep the old defaults without this notice. See \
+        [Replication](../operate/cluster.md#replication).";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![Subject::Cluster]
+    }
+
+    fn sentence(&self) -> String {
+        "The cluster has the defaults of Apache Kafka, so its topics do not gain replicas as brokers join.".into()
+    }
+
+    fn remedy(&self) -> Remedy {
+        let adopt = Command::new("config set").flag("--cluster").arg(format!("{AUTO_REPLICATION}=true"));
+        let text = "Once all nodes run this version, adopt the new defaults. That copies the existing topics to up to \
+                    three brokers, and turns on self-healing:";
+        Remedy::run(text, adopt)
     }
 }

@@ -3,6 +3,7 @@
 use ottla_planner::Disk;
 use ottla_protocol::extension::problem::{NodeProblem, Stall, StallKind};
 use ottla_protocol::extension::status::BrokerCondition;
+use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use super::quorum::quorum_recovery;
@@ -13,9 +14,6 @@ use crate::findings::quorum::{LaggingVoters, NoController, TooFewVoters};
 use crate::findings::stalls::HungDisks;
 use crate::problem::Problem;
 use crate::snapshot::{Healing, Liveness, LogDir, Quorum, Snapshot, Voter};
-
-/// The smallest quorum that survives the loss of a voter.
-const MIN_VOTERS: usize = 3;
 
 pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     for (&node, broker) in &snapshot.brokers {
@@ -116,9 +114,11 @@ fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Proble
         }
     }
 
-    if (1..MIN_VOTERS).contains(&voters.len()) && snapshot.brokers.len() > 1 {
+    if (1..SAFE_REPLICAS).contains(&voters.len()) && snapshot.brokers.len() > 1 {
         let nodes = voters.iter().map(|voter| voter.node).collect();
-        problems.push(Problem::new(TooFewVoters { nodes, is_static: voters.iter().any(|voter| voter.is_static) }));
+        let could_have_three = snapshot.brokers.len() >= SAFE_REPLICAS;
+        let is_static = voters.iter().any(|voter| voter.is_static);
+        problems.push(Problem::new(TooFewVoters { nodes, could_have_three, is_static }));
     }
 }
 

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::extension::status::LeaderRank;
+use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::partitions::{
     AtMinIsr, MisplacedLeaders, OfflinePartitions, Reassignments, SlowMoves, UnderMinIsr, UnderReplicated,
 };
-use crate::findings::redundancy::{MinIsrTooHigh, TooFewReplicas, USUAL_REPLICATION_FACTOR};
+use crate::findings::redundancy::{MinIsrTooHigh, OldDefaults, TooFewReplicas};
 use crate::problem::Problem;
 use crate::snapshot::{Partition, Snapshot};
 
@@ -50,7 +51,10 @@ pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
 
     check_throttles(snapshot, problems);
     if snapshot.brokers.len() > 1 {
-        check_redundancy(&partitions, snapshot.brokers.len(), problems);
+        check_redundancy(snapshot, &partitions, problems);
+    }
+    if snapshot.has_old_defaults {
+        problems.push(Problem::new(OldDefaults));
     }
 }
 
@@ -112,9 +116,9 @@ fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
 }
 
 /// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.
-fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Vec<Problem>) {
+fn check_redundancy(snapshot: &Snapshot, partitions: &[&Partition], problems: &mut Vec<Problem>) {
     let mut too_strict = BTreeMap::<usize, Vec<Arc<str>>>::new();
-    let mut too_few = BTreeMap::<usize, Vec<Arc<str>>>::new();
+    let mut too_few = BTreeMap::<(usize, usize), Vec<Arc<str>>>::new();
     for of_topic in partitions.chunk_by(|a, b| a.name.topic == b.name.topic) {
         let topic = Arc::clone(&of_topic[0].name.topic);
         let min_isr = of_topic[0].min_isr.unwrap_or(1);
@@ -124,17 +128,19 @@ fn check_redundancy(partitions: &[&Partition], brokers: usize, problems: &mut Ve
         if replicas > min_isr {
             continue;
         }
-        if replicas >= USUAL_REPLICATION_FACTOR {
+        if replicas >= SAFE_REPLICAS {
             too_strict.entry(replicas).or_default().push(topic);
         } else {
-            too_few.entry(min_isr.saturating_add(1)).or_default().push(topic);
+            too_few.entry((replicas, min_isr.saturating_add(1))).or_default().push(topic);
         }
     }
 
     for (replicas, topics) in too_strict {
         problems.push(Problem::new(MinIsrTooHigh { topics, replicas }));
     }
-    for (needed, topics) in too_few {
-        problems.push(Problem::new(TooFewReplicas { topics, needed, brokers }));
+    for ((replicas, needed), topics) in too_few {
+        let brokers = snapshot.brokers.len();
+        let is_growing = snapshot.is_growing;
+        problems.push(Problem::new(TooFewReplicas { topics, replicas, needed, brokers, is_growing }));
     }
 }

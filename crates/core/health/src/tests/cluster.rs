@@ -229,6 +229,23 @@ fn a_replica_that_is_being_added_is_not_missing() {
 }
 
 #[test]
+fn one_replica_on_three_brokers_is_a_warning_and_not_healthy_while_the_controller_adds_more() {
+    let cases = [
+        (2, false, Severity::Notice, Status::Healthy),
+        (3, false, Severity::Warning, Status::Healthy),
+        (3, true, Severity::Degraded, Status::Degraded),
+    ];
+    for (brokers, is_growing, severity, status) in cases {
+        let mut cluster = Cluster::of(brokers).partition("orders", &[1], 1);
+        cluster.0.is_growing = is_growing;
+
+        let health = cluster.health();
+        let problem = health.problems.iter().find(|problem| problem.kind == Kind::TooFewReplicas).unwrap();
+        assert_eq!((problem.severity, health.status), (severity, status));
+    }
+}
+
+#[test]
 fn the_remedy_for_a_slow_move_raises_the_throttle_that_applies_to_it() {
     let remedy = |has_balancer_throttle| {
         let mut cluster = orders().adding(&[4]);

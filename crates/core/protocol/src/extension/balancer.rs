@@ -25,6 +25,13 @@ pub enum BalancerMode {
 pub struct BalancerStatus {
     /// `ottla.balancer.mode`.
     pub mode: BalancerMode,
+    /// Whether the cluster was created without [`AUTO_REPLICATION`](crate::balancer::AUTO_REPLICATION), and nobody has
+    /// set it since.
+    #[serde(default)]
+    pub has_old_defaults: bool,
+    /// Whether the controller is adding replicas that partitions have by default, or is about to.
+    #[serde(default)]
+    pub is_growing: bool,
     /// Why the cluster must not be healed, such as a broker that runs Apache Kafka.
     pub pause: Option<String>,
     /// Why the controller's last round has made no moves.

@@ -115,6 +115,9 @@ tags! {
     KNOWN_LOSS_TAG = 20_301 in OffsetCommitValue, ShareSnapshotValue;
     /// In the metadata log: the JSON of the partition's losses, as `reported` and `pending` (ADR 0044).
     LOSSES_TAG = 20_300 in PartitionRecord, PartitionChangeRecord;
+    /// Empty. In the metadata log: someone has chosen the partition's replication factor, so it does not gain replicas
+    /// as brokers join (ADR 0045).
+    CHOSEN_FACTOR_TAG = 20_301 in PartitionRecord, PartitionChangeRecord;
     /// In `__transaction_state`: the ids of the transaction's topics, of 16 bytes each.
     TOPIC_IDS_TAG = 20_300 in TransactionLogValue;
     /// In `__remote_log_metadata`: an end offset of the metadata log at which the segment's topic existed, as an

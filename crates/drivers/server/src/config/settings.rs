@@ -44,6 +44,7 @@ pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
 
     let mut node = NodeConfig::from_properties(properties.clone()).map_err(|errors| describe(&errors))?;
     node.is_temporary = sources.is_temporary;
+    node.has_implicit_controller = sources.has_implicit_controller;
     if !sources.tls_errors.is_empty() && node.listeners.iter().any(|listener| listener.protocol.uses_tls()) {
         return Err(sources.tls_errors.clone());
     }

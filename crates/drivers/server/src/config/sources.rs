@@ -84,6 +84,8 @@ pub struct Sources {
     pub(super) bitnami: Option<Secrets>,
     /// See [`NodeConfig::is_temporary`](super::NodeConfig::is_temporary).
     pub(super) is_temporary: bool,
+    /// See [`NodeConfig::has_implicit_controller`](super::NodeConfig::has_implicit_controller).
+    pub(super) has_implicit_controller: bool,
 }
 
 /// Names and values. `Debug` omits the values.
@@ -103,6 +105,11 @@ impl Sources {
         if self.get(FLUSH_BEFORE_ACK).is_none() {
             self.put(FLUSH_BEFORE_ACK, "false", Origin::Flag("the default of a temporary node"));
         }
+    }
+
+    /// Marks the controller listener as one that nobody has asked for.
+    pub const fn mark_implicit_controller(&mut self) {
+        self.has_implicit_controller = true;
     }
 
     /// Loads a properties file. Call this first, because later sources override earlier ones.

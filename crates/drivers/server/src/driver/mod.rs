@@ -41,6 +41,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_utils::CachePadded;
+use ottla_engine::effect::Claim;
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::group::{GroupReport, MonitoredGroups};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
@@ -108,6 +109,8 @@ pub enum NodeState {
     Failed(String),
     /// The node failed because it chose its id automatically, and another new node registered the same id first.
     IdTaken,
+    /// The node has stopped, because it is the voter of another cluster that has lost its disk.
+    Claimed(Claim),
 }
 
 /// An input waiting for the next step.
@@ -568,6 +571,7 @@ fn route_effect(
         Effect::Stopped { broker_epoch } => return work.state = Some(NodeState::Stopped(broker_epoch)),
         Effect::Fatal(reason) => return work.state = Some(NodeState::Failed(reason)),
         Effect::IdTaken => return work.state = Some(NodeState::IdTaken),
+        Effect::Claimed(claim) => return work.state = Some(NodeState::Claimed(*claim)),
         Effect::Disk(job) => job,
     };
 

@@ -40,7 +40,8 @@ pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
 }
 
 /// Finds the first of `peers` that has a non-loopback route, and returns the source address of that route. If there is
-/// no such peer, uses the default route instead. Returns `None` if there is no default route either.
+/// no such peer, uses the default route instead. Without one, takes the address of any interface. Returns `None` if
+/// the machine has only loopback.
 ///
 /// # Errors
 /// No address was found, and the name of a peer did not resolve. A later attempt may succeed.
@@ -60,8 +61,15 @@ pub(crate) async fn own_address(peers: &[Endpoint]) -> io::Result<Option<IpAddr>
 
     match (route_to(DEFAULT_ROUTE_PROBE), unresolved) {
         (None, Some(error)) => Err(error),
-        (own, _) => Ok(own),
+        (own, _) => Ok(own.or_else(interface_address)),
     }
+}
+
+/// Returns the address of a network interface, preferably an IPv4 one.
+fn interface_address() -> Option<IpAddr> {
+    let interfaces = if_addrs::get_if_addrs().ok()?;
+    let usable = interfaces.iter().filter(|it| it.is_oper_up() && !it.is_loopback() && !it.is_link_local());
+    usable.map(if_addrs::Interface::ip).min_by_key(IpAddr::is_ipv6)
 }
 
 /// This machine's host name, without a DNS lookup.

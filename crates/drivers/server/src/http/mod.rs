@@ -119,7 +119,7 @@ async fn get_metrics(State(http_state): State<HttpState>, headers: HeaderMap) ->
 /// The liveness probe: 200 unless the node hit a fatal error and should be restarted.
 async fn healthz(State(http_state): State<HttpState>) -> Response {
     let state = http_state.driver.state().borrow().clone();
-    let status = if matches!(state, NodeState::Failed(_) | NodeState::IdTaken) {
+    let status = if matches!(state, NodeState::Failed(_) | NodeState::IdTaken | NodeState::Claimed(_)) {
         StatusCode::SERVICE_UNAVAILABLE
     } else {
         StatusCode::OK
@@ -148,5 +148,6 @@ fn describe(state: &NodeState, http_state: &HttpState) -> String {
         NodeState::Failed(_) if http_state.hides_reasons => "failed".to_owned(),
         NodeState::Failed(reason) => format!("failed: {reason}"),
         NodeState::IdTaken => "failed: another node has the same node id".to_owned(),
+        NodeState::Claimed(_) => "failed: the node belongs to another cluster".to_owned(),
     }
 }

@@ -1,5 +1,6 @@
 //! Binds a node's listeners, which is the first step of startup.
 
+use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -37,7 +38,15 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
     let mut bound = Bound::default();
     for listener in &mut config.listeners {
         let name: Arc<str> = Arc::from(listener.name.as_str());
-        let ports = bind::bind(&name, &listener.host, listener.port, backlog).await?;
+        let is_optional = listener.is_controller && config.has_implicit_controller;
+        let ports = match bind::bind(&name, &listener.host, listener.port, backlog).await {
+            // Another program's port is no reason not to start, because nobody has asked for this listener.
+            Err(error) if is_optional && error.error.kind() == ErrorKind::AddrInUse => {
+                tracing::warn!("{error}; using a free port. Choose a fixed one with --controller-port N");
+                bind::bind(&name, &listener.host, 0, backlog).await?
+            }
+            result => result?,
+        };
         listener.port = ports.port();
 
         // Replace an advertised port of 0 with the ephemeral port that was bound.

@@ -9,6 +9,7 @@ use axum::Router;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{NodeConfig, RegistryConfig};
+use ottla_engine::effect::Claim;
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Uuid;
@@ -92,6 +93,9 @@ pub enum NodeError {
     /// Another new node registered this node's automatically chosen id first.
     #[error("another joining node took the same node id; restart this node to pick a new one")]
     IdTaken,
+    /// The node has lost its disk, and the leader of its cluster has called it.
+    #[error("this node is a voter of cluster {}, whose leader is at {}", .0.cluster_id, .0.leader)]
+    Claimed(Claim),
     /// The core or a disk did not shut down in time.
     #[error("shutdown timed out after {} s; the logs will be recovered on the next start", .0.as_secs())]
     StopTimedOut(Duration),
@@ -315,6 +319,7 @@ impl RunningNode {
         match &*self.state.wait_for(|state| *state != NodeState::Starting).await.map_err(|_| driver_gone())? {
             NodeState::Failed(reason) => Err(NodeError::Failed(reason.clone())),
             NodeState::IdTaken => Err(NodeError::IdTaken),
+            NodeState::Claimed(claim) => Err(NodeError::Claimed(claim.clone())),
             NodeState::Starting | NodeState::Ready | NodeState::Stopped(_) => Ok(()),
         }
     }
@@ -351,8 +356,11 @@ impl RunningNode {
     /// The core has hit a fatal error.
     pub async fn ended(&self) -> Result<(), NodeError> {
         let mut state = self.state.clone();
-        match state.wait_for(|state| matches!(state, NodeState::Failed(_) | NodeState::Stopped(_))).await.as_deref() {
+        let has_ended =
+            |state: &NodeState| matches!(state, NodeState::Failed(_) | NodeState::Stopped(_) | NodeState::Claimed(_));
+        match state.wait_for(has_ended).await.as_deref() {
             Ok(NodeState::Failed(reason)) => Err(NodeError::Failed(reason.clone())),
+            Ok(NodeState::Claimed(claim)) => Err(NodeError::Claimed(claim.clone())),
             Ok(_) => Ok(()),
             Err(_) => Err(driver_gone()),
         }
@@ -404,6 +412,7 @@ impl Services {
             NodeState::Stopped(broker_epoch) => close_storage(self.driver.storage(), broker_epoch).await,
             NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
             NodeState::IdTaken => Err(NodeError::IdTaken),
+            NodeState::Claimed(claim) => Err(NodeError::Claimed(claim)),
             NodeState::Starting | NodeState::Ready => Err(driver_gone()),
         }
     }

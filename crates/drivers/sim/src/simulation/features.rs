@@ -11,6 +11,9 @@ use crate::random::Random;
 /// A fault or a feature that a simulation may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
+    /// The cluster starts as one node with the default settings. The others join during the faults, and then one loses
+    /// its disk.
+    Growth,
     /// Nodes crash, and shut down gracefully.
     Crashes,
     /// Every crash is a power loss, and some strike several machines at once.
@@ -108,6 +111,7 @@ pub enum Feature {
 /// The features in the order in which they are drawn. Each has its mean probability in percent, which applies if the
 /// earlier ones allow it.
 const PROBABILITIES: &[(Feature, u64)] = &[
+    (Feature::Growth, 10),
     (Feature::Crashes, 85),
     (Feature::PowerLosses, 55),
     (Feature::DroppedFsyncs, 40),
@@ -159,6 +163,23 @@ const PROBABILITIES: &[(Feature, u64)] = &[
 /// The features that are never combined.
 const CONFLICTS: &[(Feature, Feature)] = &[
     (Feature::PowerLosses, Feature::NoFlushes),
+    // These change the settings or the roles that a growing cluster chooses by itself.
+    (Feature::Growth, Feature::NoFlushes),
+    (Feature::Growth, Feature::NoElr),
+    (Feature::Growth, Feature::ConfigChanges),
+    (Feature::Growth, Feature::MixedReplication),
+    (Feature::Growth, Feature::RecreatedTopics),
+    (Feature::Growth, Feature::Reassignments),
+    (Feature::Growth, Feature::SeveralControllers),
+    (Feature::Growth, Feature::DedicatedControllers),
+    // These need replicas from the start, or would take a second disk.
+    (Feature::Growth, Feature::DroppedFsyncs),
+    (Feature::Growth, Feature::DamagedLogs),
+    (Feature::Growth, Feature::DamagedMetadata),
+    (Feature::Growth, Feature::SwappedDisks),
+    (Feature::Growth, Feature::Maintenance),
+    (Feature::Growth, Feature::Removals),
+    (Feature::Growth, Feature::SickNode),
     // As in Apache Kafka, a transaction hangs if its marker is lost, or goes to a deleted topic of the same name.
     (Feature::DroppedFsyncs, Feature::Transactions),
     (Feature::RecreatedTopics, Feature::Transactions),
@@ -219,7 +240,7 @@ impl Feature {
             | Self::Maintenance
             | Self::Removals
             | Self::MixedReplication => Some(2),
-            Self::DamagedLogs | Self::SwappedDisks | Self::SickNode => Some(3),
+            Self::DamagedLogs | Self::SwappedDisks | Self::SickNode | Self::Growth => Some(3),
             _ => None,
         }
     }

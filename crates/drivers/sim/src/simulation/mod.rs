@@ -28,6 +28,7 @@ mod executor;
 mod faults;
 mod features;
 mod finish;
+mod growth;
 mod healing;
 mod host;
 mod images;
@@ -86,6 +87,7 @@ use self::damage::LogDamage;
 pub use self::disaster::Disaster;
 use self::disk_swaps::DiskSwaps;
 pub use self::features::{Feature, Features};
+use self::growth::Growth;
 pub use self::host::Host;
 use self::images::Images;
 pub use self::injected_bugs::InjectedBug;
@@ -220,6 +222,7 @@ pub struct Simulation {
     link_faults: LinkFaults,
     pauses: Pauses,
     disk_swaps: DiskSwaps,
+    growth: Growth,
     late_requests: LateRequests,
     rules: Rules,
     /// The fault to inject into the next coordinator that ends a transaction.
@@ -264,7 +267,7 @@ impl Simulation {
     #[must_use]
     pub fn new(seed: u64, plan: Plan) -> Self {
         let mut queue = Queue::default();
-        for machine in 0..plan.machines {
+        for machine in 0..plan.first_machines() {
             queue.push(0, ScheduledEvent::Boot { machine });
         }
 
@@ -294,6 +297,7 @@ impl Simulation {
             link_faults: LinkFaults::default(),
             pauses: Pauses::default(),
             disk_swaps: DiskSwaps::new(seed),
+            growth: Growth::new(seed),
             late_requests: LateRequests::new(seed),
             coordinator_fault: None,
             network: Random::stream(seed, "network"),
@@ -344,11 +348,14 @@ impl Simulation {
                     self.history.is_drained = true;
                     self.await_absence(Self::find_unfinished_change);
 
+                    if self.plan.grows {
+                        self.await_growth();
+                    }
                     if self.history.is_replicated {
                         self.await_convergence();
                     }
 
-                    if self.plan.heals {
+                    if self.plan.heals || self.plan.grows {
                         self.await_balance();
                     }
                     if self.plan.tiering().is_some() {
@@ -475,6 +482,7 @@ impl Simulation {
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
             ScheduledEvent::Dispute(dispute) => self.settle(dispute),
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
+            ScheduledEvent::Drain if self.plan.grows => self.lose_disk_or_drain(),
             ScheduledEvent::Drain => self.drain(),
         }
 
@@ -612,7 +620,8 @@ impl Simulation {
 
         if !self.topics.is_empty() {
             self.connect_all();
-        } else if self.plan.has_clients() && self.machines.iter().all(Machine::is_serving) {
+        } else if self.plan.has_clients() && self.machines[..self.plan.first_machines()].iter().all(Machine::is_serving)
+        {
             self.set_up();
         }
 

@@ -48,12 +48,16 @@ pub struct IsolationFaults {
 pub struct Plan {
     /// The number of machines. Each runs one node.
     pub machines: usize,
-    /// The number of controllers, which run on the first machines. All are voters, unless `changes_voters` is set.
+    /// The number of controllers, which run on the first machines. All are voters, unless the quorum
+    /// [is dynamic](Self::has_dynamic_quorum).
     pub voters: usize,
     /// Whether the controllers are not brokers too.
     pub has_dedicated_controllers: bool,
     /// Whether the quorum starts with one voter, and an operator adds and removes voters (KIP-853).
     pub changes_voters: bool,
+    /// Whether the cluster starts as one node, leaves its replication to the defaults, and loses a disk once it has
+    /// grown.
+    pub grows: bool,
     /// The number of racks, or 0.
     pub racks: usize,
     /// The topics to create.
@@ -165,6 +169,7 @@ impl Plan {
             voters: 1,
             has_dedicated_controllers: false,
             changes_voters: false,
+            grows: false,
             racks: 0,
             topics: Vec::new(),
             has_crashes: false,
@@ -282,6 +287,16 @@ impl Plan {
 
     pub(super) const fn has_broker_tasks(&self) -> bool {
         self.has_workload() && (self.maintains_brokers || self.removes_brokers)
+    }
+
+    /// Returns whether the quorum starts with one voter, and gets the others later (KIP-853).
+    pub(super) const fn has_dynamic_quorum(&self) -> bool {
+        self.changes_voters || self.grows
+    }
+
+    /// Returns the number of machines that start together.
+    pub(super) const fn first_machines(&self) -> usize {
+        if self.grows { 1 } else { self.machines }
     }
 
     /// Returns whether the nodes need cluster configuration.

@@ -15,7 +15,8 @@ const SEVERAL_LOG_DIRS: &[&[&str]] = &[&["/data", "/more"], &["/data", "/more", 
 
 /// The costly features, each with the percentage of the work phase that it leaves. This keeps the cost of a simulation
 /// about the same.
-const SHORTER_WORK: [(Feature, u64); 6] = [
+const SHORTER_WORK: [(Feature, u64); 7] = [
+    (Feature::Growth, 50),
     (Feature::SickNode, 50),
     (Feature::ShareGroup, 60),
     (Feature::Tiering, 80),
@@ -97,6 +98,10 @@ impl Plan {
 
         if features.has(Feature::SeveralControllers) {
             self.voters = if self.has_dedicated_controllers { 3 } else { *random.pick(&[3, self.machines]) };
+        }
+        if features.has(Feature::Growth) {
+            self.grows = true;
+            self.voters = self.machines;
         }
         if self.has_dedicated_controllers {
             self.machines += self.voters;
@@ -203,7 +208,8 @@ fn random_topic(number: u64, features: &Features, random: &mut Random) -> Planne
     let replication_factor = features.replicas.unwrap_or(1);
     // If a dropped fsync corrupts the leader's log, its followers may never rejoin the ISR. With
     // `min.insync.replicas=2`, that would block acks=all writes forever.
-    if replication_factor > 2 && !features.has(Feature::DroppedFsyncs) && random.chance(1, 2) {
+    let keeps_default = features.has(Feature::DroppedFsyncs) || features.has(Feature::Growth);
+    if replication_factor > 2 && !keeps_default && random.chance(1, 2) {
         configs.push(("min.insync.replicas", "2".to_owned()));
     }
 

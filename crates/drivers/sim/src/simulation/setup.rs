@@ -157,6 +157,9 @@ impl Simulation {
             self.plan.validates_schemas.then(|| schemas::validated_topic(self.plan.replication_factor()).to_wire()),
         );
         topics.extend(share_group::dead_letter_topic(&self.plan).map(|topic| topic.to_wire()));
+        if self.plan.grows {
+            topics.iter_mut().for_each(|topic| topic.replication_factor = -1);
+        }
 
         let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
         self.send_setup_request(7, RequestBody::CreateTopics(body));
@@ -192,6 +195,7 @@ impl Simulation {
         let end = self.now + self.plan.work_us;
         self.queue.push(end, ScheduledEvent::Drain);
         self.schedule_fault(end);
+        self.schedule_joins();
         self.connect_all();
 
         if self.plan.has_faults && self.plan.has_wrong_clocks {

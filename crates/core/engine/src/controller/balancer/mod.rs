@@ -1,7 +1,8 @@
 //! Self-healing: replaces dead brokers and voters, fills new brokers, relieves full disks and repairs rack placement
 //! (ADR 0034).
 //!
-//! With `ottla.balancer.mode=on`, the controller runs rounds:
+//! With `ottla.balancer.mode=on`, the controller runs rounds. In any mode, it also runs them to add the replicas that
+//! partitions [want](super::auto_replication).
 //!
 //! 1. It requests the free space of every active broker, and looks for something to heal.
 //! 2. If there is something, it requests the sizes of the replicas too, and plans.
@@ -40,6 +41,9 @@ use crate::quorum::raft::Raft;
 const IS_INCLUDED: bool = !cfg!(target_family = "wasm");
 /// The longest interval at which the balancer checks whether its moves have completed, in ms.
 const POLL_MS: i64 = 500;
+/// The first pause between two rounds while partitions want replicas, in ms. A round sees only committed records and
+/// existing logs, so it can come too early. The pause doubles up to the interval, because a disk may lack the space.
+const GROWTH_RETRY_MS: i64 = 100;
 /// The number of intervals after a move during which no disk is relieved. The old replica is deleted with a delay, so
 /// its disk still looks full.
 const RELIEF_PAUSE_INTERVALS: i64 = 4;
@@ -53,8 +57,12 @@ pub(super) struct Balancer {
     moving_topics: OrdSet<String>,
     /// Whether a record may have changed the settings or the moves since the last [`Controller::schedule_balancer`].
     is_outdated: bool,
+    /// Whether a change may have made growth possible since the last [`Controller::schedule_balancer`].
+    may_grow: bool,
+    /// The pause after the next round, if partitions want replicas, in ms.
+    growth_retry_ms: i64,
     phase: Phase,
-    /// When the next round is due. `None` unless the mode is `on`.
+    /// When the next round is due. `None` unless the mode is `on`, or partitions want replicas.
     round_at: Option<Mono>,
     /// When to check the moves in progress. `None` if there are none.
     poll_at: Option<Mono>,
@@ -82,6 +90,12 @@ impl Balancer {
         Self { last_number: u64::from(quorum_epoch.unsigned_abs()) << 32, ..Self::default() }
     }
 
+    /// Starts a round after the current operation, if partitions can then get replicas that they want.
+    pub(super) const fn check_growth(&mut self) {
+        self.may_grow = true;
+        self.is_outdated = true;
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         let phase = match &self.phase {
             Phase::Idle => self.round_at,
@@ -98,7 +112,7 @@ impl Controller {
         self.settings = BalancerConfig::read(self.layers());
         let topics = self.image.configs.iter().filter(|(_, configs)| configs.contains_key(MOVING_PARTITIONS));
         self.balancer.moving_topics = topics.map(|(resource, _)| resource.name.clone()).collect();
-        self.balancer.is_outdated = true;
+        self.balancer.check_growth();
     }
 
     /// Keeps the settings and the moves in progress up to date with an emitted record.
@@ -107,10 +121,12 @@ impl Controller {
         match record {
             MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
                 self.settings = BalancerConfig::read(self.layers());
+                self.balancer.check_growth();
             }
             MetadataRecord::ConfigRecord(config) if config.name == MOVING_PARTITIONS => {
                 self.balancer.moving_topics.insert(config.resource_name.clone());
             }
+            MetadataRecord::RegisterControllerRecord(_) => {}
             _ => return,
         }
 
@@ -119,22 +135,29 @@ impl Controller {
 
     /// Updates the timers after an operation.
     pub(super) fn schedule_balancer(&mut self, now: Mono) {
-        let balancer = &mut self.balancer;
-        if !core::mem::take(&mut balancer.is_outdated) {
+        if !IS_INCLUDED || !core::mem::take(&mut self.balancer.is_outdated) {
             return;
         }
 
+        let is_growth_due = core::mem::take(&mut self.balancer.may_grow) && self.is_growth_due();
+        let heals = self.heals();
+        let balancer = &mut self.balancer;
         if !balancer.moving_topics.is_empty() {
             balancer.poll_at.get_or_insert(now.plus_ms(POLL_MS));
         }
 
-        if IS_INCLUDED && self.settings.mode == BalancerMode::On {
+        if is_growth_due {
+            balancer.round_at = Some(now);
+            balancer.growth_retry_ms = GROWTH_RETRY_MS;
+        } else if heals {
             let latest = now.plus_ms(self.settings.interval_ms);
             balancer.round_at = Some(balancer.round_at.map_or(latest, |at| at.min(latest)));
-        } else {
-            balancer.round_at = None;
-            balancer.phase = Phase::Idle;
         }
+    }
+
+    /// Returns whether self-healing is on, and has another node to work with.
+    fn heals(&self) -> bool {
+        self.settings.mode == BalancerMode::On && (self.image.brokers.len() > 1 || self.image.controllers.len() > 1)
     }
 
     /// Runs the timers that are due. The caller appends the records.
@@ -149,13 +172,7 @@ impl Controller {
 
         match &self.balancer.phase {
             Phase::Idle if self.balancer.round_at.is_some_and(|at| at <= now.mono) => {
-                self.balancer.round_at = Some(now.mono.plus_ms(self.settings.interval_ms));
-                if let Some(reason) = self.kafka_pause() {
-                    return self.set_pause(Some(reason));
-                }
-
-                self.replace_voter(now, raft, effects);
-                self.begin_survey(Detail::Space, now.mono);
+                self.begin_round(now, raft, effects);
             }
             Phase::Surveying(survey) if survey.deadline() <= now.mono => {
                 self.begin_plan(committed, now.mono, raft, effects);
@@ -211,6 +228,8 @@ impl Controller {
         let base_offset = raft.log_end_offset();
         match planned.verdict {
             Verdict::Paused(reason) => self.set_pause(Some(reason)),
+            // The mode has changed during the round.
+            Verdict::Moves(round) if round.heals && !self.heals() => {}
             Verdict::NeedsSizes => self.begin_survey(Detail::Sizes, now.mono),
             Verdict::Moves(round) => {
                 self.set_pause(None);
@@ -224,6 +243,30 @@ impl Controller {
         } else {
             self.balancer.events.retain(|it| !matches!(it, MetadataEventKind::AutomaticMove { .. }));
         }
+    }
+
+    fn begin_round(&mut self, now: Now, raft: &mut Raft, effects: &mut Effects) {
+        let is_growth_due = self.is_growth_due();
+        if !is_growth_due && !self.heals() {
+            self.balancer.round_at = None;
+            return;
+        }
+
+        let mut pause_ms = self.settings.interval_ms;
+        if is_growth_due {
+            pause_ms = self.balancer.growth_retry_ms.max(GROWTH_RETRY_MS).min(pause_ms);
+            self.balancer.growth_retry_ms = pause_ms.saturating_mul(2);
+        }
+        self.balancer.round_at = Some(now.mono.plus_ms(pause_ms));
+
+        if let Some(reason) = self.kafka_pause() {
+            return self.set_pause(Some(reason));
+        }
+
+        if self.heals() {
+            self.replace_voter(now, raft, effects);
+        }
+        self.begin_survey(if is_growth_due { Detail::Sizes } else { Detail::Space }, now.mono);
     }
 
     fn poll_moves(&mut self, now: Mono) {
@@ -263,6 +306,8 @@ impl Controller {
         let snapshot = Snapshot {
             image: committed.clone(),
             status: self.balancer_status(raft, now),
+            heals: self.heals(),
+            growth: self.is_growth_due().then(|| self.growth()),
             may_relieve_disks: self.balancer.relief_at <= now,
             survey,
         };

@@ -43,6 +43,11 @@ impl Controller {
                 continue;
             }
 
+            // The leaders of a growing cluster spread as soon as they can, as they return to a restarted broker.
+            if planned.reason == Reason::FewReplicas {
+                self.returning.insert(planned.to[0]);
+            }
+
             let next = reassigned(partition, planned.to, &mut load);
             if let Some(topic) = self.move_automatically(planned.log, next, planned.reason.to_string()) {
                 started.entry(topic).or_default().push(planned.log.partition);
@@ -89,6 +94,16 @@ impl Controller {
         has_ended
     }
 
+    /// Returns whether one of the balancer's moves raises a replication factor.
+    pub(super) fn is_adding_replicas(&self) -> bool {
+        let mut topics = self.balancer.moving_topics.iter().filter_map(|name| self.image.topics.by_name(name));
+        topics.any(|topic| {
+            let mut moves =
+                moving_partitions(&self.image, &topic.name).into_iter().filter_map(|id| topic.partition(id));
+            moves.any(|partition| partition.adding.len() > partition.removing.len())
+        })
+    }
+
     fn is_own_move(&self, log: LogId) -> bool {
         let topic = self.image.topics.by_id(log.topic_id);
         topic.is_some_and(|topic| moving_partitions(&self.image, &topic.name).contains(&log.partition))
@@ -98,6 +113,10 @@ impl Controller {
     fn is_current(&self, planned: &PlannedMove, partition: &Partition) -> bool {
         let Some(topic) = self.image.topics.by_id(planned.log.topic_id) else { return false };
         if !self.still_applies(&planned.reason) || is_excluded(&self.settings.excluded_topics, &topic.name) {
+            return false;
+        }
+
+        if planned.to.len() > planned.from.len() && partition.has_chosen_factor {
             return false;
         }
 

@@ -12,6 +12,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 
 use super::survey::{Detail, Survey};
+use crate::controller::auto_replication::Growth;
 use crate::interface::input::{PlannedMove, Round, Verdict};
 use crate::metadata::Image;
 
@@ -24,6 +25,10 @@ const MAX_MOVES: usize = 500;
 pub(super) struct Snapshot {
     pub(super) image: Image,
     pub(super) status: BalancerStatus,
+    /// Whether the round has the goals of self-healing.
+    pub(super) heals: bool,
+    /// Present if partitions can get replicas that they want.
+    pub(super) growth: Option<Growth>,
     pub(super) may_relieve_disks: bool,
     pub(super) survey: Survey,
 }
@@ -32,9 +37,13 @@ impl Snapshot {
     pub(super) fn plan(self) -> Verdict {
         let mut layout = self.layout();
         let mut goals = match ottla_planner::prepare_healing(&mut layout, &self.status) {
-            Ok(goals) => goals,
-            Err(pause) => return Verdict::Paused(pause.to_string()),
+            Ok(goals) if self.heals => goals,
+            // Growth does not pause, because failures are what it prepares for.
+            Err(pause) if self.heals && self.growth.is_none() => return Verdict::Paused(pause.to_string()),
+            Ok(_) | Err(_) => Goals::default(),
         };
+        let heals = goals != Goals::default();
+        goals.grows = self.growth.is_some();
 
         let cancelled = self.overflowing_moves(&layout);
         if goals == Goals::default() {
@@ -48,7 +57,7 @@ impl Snapshot {
         goals.relieves_disks &= self.may_relieve_disks;
         let moves = ottla_planner::plan(&layout, &goals).moves;
         let filling = matches!(goals.spread, Spread::Onto(_)).then(|| self.still_filling(&layout, &moves));
-        Verdict::Moves(Round { started: self.first_moves(&layout, moves), cancelled, filling })
+        Verdict::Moves(Round { started: self.first_moves(&layout, moves), cancelled, filling, heals })
     }
 
     fn layout(&self) -> Layout {
@@ -58,6 +67,14 @@ impl Snapshot {
             layout.brokers.insert(id.get(), Broker { rack: broker.rack.clone(), status, disks: Vec::new() });
         }
         layout.partitions = self.image.partition_states().map(Placement::from).collect();
+
+        if let Some(growth) = &self.growth {
+            for placement in &mut layout.partitions {
+                let partition =
+                    self.image.partition(self.log_of(placement)).expect("the layout is built from the image");
+                placement.wanted_replicas = growth.wanted_replicas(&placement.topic, partition);
+            }
+        }
 
         for (id, response) in &self.survey.responses {
             for dir in response.results.iter().filter(|dir| dir.error_code == 0) {

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::extension::balancer::{self, BalancerStatus};
 use ottla_protocol::extension::status::BrokerCondition;
 use ottla_protocol::ids::NodeId;
@@ -34,6 +35,8 @@ impl Controller {
 
         let mut balancer = BalancerStatus {
             mode: self.settings.mode,
+            has_old_defaults: !self.layers().cluster.contains_key(AUTO_REPLICATION),
+            is_growing: self.is_adding_replicas() || self.is_growth_due(),
             pause: self.kafka_pause(),
             last_pause: if self.balancer.round_at.is_some() { self.balancer.pause.clone() } else { None },
             max_disk_percent: self.settings.max_disk_percent,

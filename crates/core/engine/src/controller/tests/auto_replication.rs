@@ -1,140 +1,183 @@
-//! Tests for the automatic expansion of `__consumer_offsets`, `__transaction_state` and `_schemas`.
+//! Which partitions want more replicas, and the defaults that follow the cluster's size. The simulator and the process
+//! tests cover the moves.
 
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_protocol::messages::MetadataRecord;
+use ottla_protocol::balancer::AUTO_REPLICATION;
+use ottla_protocol::extension::balancer::BalancerMode;
+use ottla_protocol::messages::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
+use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
+use ottla_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
 
 use super::cluster::{Cluster, create_topics_request};
-use crate::metadata::node_ids_to_wire;
+use crate::controller::Controller;
+use crate::metadata::{Image, ResourceType};
 
 const OFFSETS: &str = "__consumer_offsets";
+const MIN_ISR: &str = "min.insync.replicas";
+const DEFAULT: i16 = -1;
 
-fn replicas(cluster: &Cluster, topic: &str) -> Vec<Vec<i32>> {
-    let partitions = &cluster.node.image().topics.by_name(topic).unwrap().partitions;
-    partitions.iter().map(|partition| node_ids_to_wire(&partition.replicas)).collect()
+/// Returns the controller that a failover would bring.
+fn successor(cluster: &Cluster) -> Controller {
+    let mut image = Image::default();
+    for record in cluster.node.image().to_records() {
+        image.replay(&record).unwrap();
+    }
+    Controller::new(image, Arc::new(cluster.node.config.clone()), Arc::default(), 1, 1)
 }
 
-/// Creates a coordinator's topic as a broker does for the first group or transactional id.
-fn create_topic(cluster: &mut Cluster, topic: &str) {
+fn wanted(cluster: &Cluster, topic: &str) -> Vec<usize> {
+    let controller = successor(cluster);
+    let partitions = &controller.image.topics.by_name(topic).unwrap().partitions;
+    partitions.iter().map(|partition| controller.growth().wanted_replicas(topic, partition)).collect()
+}
+
+/// Creates a topic with one partition, and returns its replication factor.
+fn create(cluster: &mut Cluster, topic: &str, replication_factor: i16) -> i16 {
     let mut request = create_topics_request(topic, &[]);
-    request.topics[0].num_partitions = if topic == "_schemas" { 1 } else { 3 };
-    request.topics[0].replication_factor = 1;
-    cluster.node.request(7, request);
+    request.topics[0].num_partitions = 1;
+    request.topics[0].replication_factor = replication_factor;
+    cluster.node.call(7, request).topics[0].replication_factor
+}
+
+fn describe(cluster: &mut Cluster, kind: ResourceType, resource: &str, name: &str) -> String {
+    let resource = DescribeConfigsResource {
+        resource_type: kind.code(),
+        resource_name: resource.into(),
+        configuration_keys: Some(vec![name.into()]),
+        ..Default::default()
+    };
+    let response = cluster.node.call(4, DescribeConfigsRequest { resources: vec![resource], ..Default::default() });
+    response.results[0].configs[0].value.clone().unwrap()
+}
+
+fn min_isr(cluster: &mut Cluster, topic: &str) -> String {
+    describe(cluster, ResourceType::Topic, topic, MIN_ISR)
+}
+
+/// Sets or removes a cluster-wide config.
+fn set(cluster: &mut Cluster, name: &str, value: Option<&str>) {
+    let config = AlterableConfig {
+        name: name.into(),
+        config_operation: value.is_none().into(),
+        value: value.map(Into::into),
+        ..Default::default()
+    };
+    let resource_type = ResourceType::Broker.code();
+    let resources = vec![AlterConfigsResource { resource_type, configs: vec![config], ..Default::default() }];
+    let response = cluster.node.call(1, IncrementalAlterConfigsRequest { resources, ..Default::default() });
+    assert_eq!(response.responses[0].error_code, 0, "{response:?}");
 }
 
 #[test]
-fn offsets_topic_expands_to_three_replicas_with_spread_preferred_leaders() {
-    let mut cluster = Cluster::new(&[]);
-    create_topic(&mut cluster, OFFSETS);
-    cluster.create("orders", &[&[1]]);
-    cluster.start(2);
-    assert_eq!(replicas(&cluster, OFFSETS), [[1, 2], [2, 1], [1, 2]]);
-    // More brokers join while the first reassignment is still in progress.
-    cluster.start(3);
-    cluster.start(4);
-    assert!(
-        replicas(&cluster, OFFSETS).iter().all(|replicas| replicas.len() == 3),
-        "{:?}",
-        replicas(&cluster, OFFSETS)
-    );
-    assert_eq!(cluster.state(OFFSETS, 0), (Some(1), [1].to_vec(), Vec::new()));
-    let first: Vec<i32> = replicas(&cluster, OFFSETS).iter().map(|replicas| replicas[0]).collect();
-    assert!(first.windows(2).all(|pair| pair[0] != pair[1]), "{first:?}");
-    assert_eq!(node_ids_to_wire(&cluster.partition("orders", 0).replicas), [1], "other topics keep their replicas");
-}
+fn the_defaults_follow_the_number_of_brokers() {
+    for (others, replicas, in_sync) in [(&[][..], 1, "1"), (&[2], 2, "1"), (&[2, 3], 3, "2"), (&[2, 3, 4], 3, "2")] {
+        let mut cluster = Cluster::with(others, &[]);
+        assert_eq!(create(&mut cluster, "orders", DEFAULT), replicas);
+        assert_eq!(min_isr(&mut cluster, "orders"), in_sync);
+        assert_eq!(wanted(&cluster, "orders"), [3]);
 
-#[test]
-fn offsets_topic_does_not_expand_with_replication_factor_1() {
-    let mut cluster = Cluster::with(&[], &[("offsets.topic.replication.factor", "1")]);
-    create_topic(&mut cluster, OFFSETS);
-    cluster.start(2);
-    assert_eq!(replicas(&cluster, OFFSETS), [[1], [1], [1]]);
-}
-
-#[test]
-fn a_topic_that_a_broker_with_stale_metadata_creates_expands_at_once() {
-    for topic in [OFFSETS, "__transaction_state", "__share_group_state", "_schemas"] {
-        let mut cluster = Cluster::new(&[2, 3]);
-        create_topic(&mut cluster, topic);
-        assert!(replicas(&cluster, topic).iter().all(|replicas| replicas.len() == 3), "{topic}");
+        let described = describe(&mut cluster, ResourceType::Broker, "1", "default.replication.factor");
+        assert_eq!(described.parse(), Ok(replicas));
+        assert_eq!(describe(&mut cluster, ResourceType::Broker, "1", "ottla.balancer.mode"), "on");
     }
 }
 
-/// Restarts the controller, restarts broker 2, and adds broker 4.
-fn change_membership(cluster: &mut Cluster) {
-    cluster.node.crash(false);
-    cluster.node.advance_with_ticks(10_000);
-    cluster.start(2);
-    cluster.start(4);
+#[test]
+fn a_chosen_min_isr_is_respected() {
+    let mut cluster = Cluster::with(&[2, 3], &[(MIN_ISR, "1")]);
+    create(&mut cluster, "three", DEFAULT);
+    create(&mut cluster, "two", 2);
+    assert_eq!(min_isr(&mut cluster, "three"), "1");
+
+    set(&mut cluster, MIN_ISR, Some("2"));
+    assert_eq!(min_isr(&mut cluster, "two"), "2");
+
+    set(&mut cluster, MIN_ISR, None);
+    assert_eq!([min_isr(&mut cluster, "three"), min_isr(&mut cluster, "two")], ["2", "1"]);
 }
 
 #[test]
-fn an_explicit_assignment_is_never_changed() {
-    for topic in [OFFSETS, "__transaction_state", "_schemas"] {
-        let mut created = Cluster::new(&[2]);
-        let assignment: &[&[i32]] = if topic == "_schemas" { &[&[2, 1]] } else { &[&[2, 1], &[2, 1], &[1, 2]] };
-        created.create(topic, assignment);
-        change_membership(&mut created);
-        assert_eq!(replicas(&created, topic), assignment);
+fn a_chosen_factor_never_grows_even_in_added_partitions() {
+    let mut cluster = Cluster::with(&[], &[]);
+    create(&mut cluster, "default", DEFAULT);
+    create(&mut cluster, "factor", 1);
+    cluster.create("assigned", &[&[1]]);
 
-        // Three cases: the operator's reassignment changes nothing, reverts the automatic expansion, or cancels it.
-        for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
-            let mut cluster = Cluster::new(&[]);
-            create_topic(&mut cluster, topic);
-            brokers.iter().for_each(|broker| cluster.start(*broker));
-            assert_eq!(cluster.reassign(topic, target), 0);
-            let assigned = replicas(&cluster, topic);
-            assert_eq!(assigned[0], [1]);
-            change_membership(&mut cluster);
-            assert_eq!(replicas(&cluster, topic), assigned);
+    for (name, expected) in [("default", [3, 3]), ("factor", [0, 0]), ("assigned", [0, 0])] {
+        let topic = CreatePartitionsTopic { name: name.into(), count: 2, assignments: None, ..Default::default() };
+        cluster.node.call(3, CreatePartitionsRequest { topics: vec![topic], ..Default::default() });
+        assert_eq!(wanted(&cluster, name), expected, "{name}");
+    }
+
+    let mut configured = Cluster::with(&[2], &[("default.replication.factor", "1")]);
+    assert_eq!(create(&mut configured, "orders", DEFAULT), 1);
+    assert_eq!(wanted(&configured, "orders"), [0]);
+}
+
+#[test]
+fn a_reassignment_chooses_the_factor_unless_it_only_moves_or_adds_replicas() {
+    let cases: [(&[Option<&[i32]>], usize); 5] = [
+        (&[Some(&[1])], 0),
+        (&[Some(&[1, 2]), Some(&[1])], 0),
+        (&[Some(&[1, 2]), None], 0),
+        (&[Some(&[2])], 3),
+        (&[Some(&[1, 2])], 3),
+    ];
+    for (topic, factor) in [("orders", DEFAULT), (OFFSETS, 1)] {
+        for (targets, expected) in cases {
+            let mut cluster = Cluster::with(&[], &[]);
+            create(&mut cluster, topic, factor);
+            cluster.start(2);
+            for target in targets {
+                assert_eq!(cluster.reassign(topic, target.map(<[i32]>::to_vec)), 0);
+            }
+            assert_eq!(wanted(&cluster, topic), [expected], "{topic} {targets:?}");
         }
     }
 }
 
 #[test]
-fn a_move_to_other_brokers_leaves_the_expansion_enabled() {
-    let mut cluster = Cluster::new(&[]);
-    create_topic(&mut cluster, OFFSETS);
-    cluster.start(2);
-    assert_eq!(cluster.reassign(OFFSETS, Some([2, 1].to_vec())), 0);
-    cluster.start(3);
-    cluster.start(4);
-    assert!(replicas(&cluster, OFFSETS).iter().all(|replicas| replicas.len() == 3));
-
-    cluster.take_records();
-    for _ in 0..2 {
-        assert_eq!(cluster.reassign(OFFSETS, Some([2, 3, 4].to_vec())), 0);
-    }
-    let records = cluster.take_records().concat();
-    assert!(records.iter().all(|record| matches!(record, MetadataRecord::PartitionChangeRecord(_))), "{records:?}");
-}
-
-#[test]
-fn transaction_state_topic_expands_by_its_own_settings() {
-    let disabled = ("ottla.transaction.state.log.auto.replication.enable", "false");
-    for (property, expected) in [(("transaction.state.log.replication.factor", "2"), 2), (disabled, 1)] {
-        let mut cluster = Cluster::with(&[], &[property]);
-        let mut request = create_topics_request("__transaction_state", &[]);
-        request.topics[0].num_partitions = 1;
-        request.topics[0].replication_factor = 1;
-        cluster.node.request(7, request);
-        cluster.start(2);
-        cluster.start(3);
-        assert_eq!(cluster.partition("__transaction_state", 0).replicas.len(), expected);
-    }
-}
-
-#[test]
-fn registry_topic_expands_only_while_the_registry_uses_it() {
+fn internal_topics_grow_by_their_own_settings() {
     let cases = [
-        (("ottla.registry.enable", "true"), 3),
-        (("ottla.registry.enable", "false"), 1),
-        (("ottla.registry.topic", "other"), 1),
+        (OFFSETS, (AUTO_REPLICATION, "false"), 3),
+        (OFFSETS, ("offsets.topic.replication.factor", "1"), 1),
+        ("__transaction_state", ("transaction.state.log.replication.factor", "2"), 2),
+        ("__transaction_state", ("ottla.transaction.state.log.auto.replication.enable", "false"), 0),
+        ("__share_group_state", ("default.replication.factor", "1"), 3),
+        ("_schemas", ("ottla.registry.enable", "true"), 3),
+        ("_schemas", ("ottla.registry.enable", "false"), 0),
     ];
-    for (property, expected) in cases {
+    for (topic, property, expected) in cases {
         let mut cluster = Cluster::with(&[], &[property]);
-        create_topic(&mut cluster, "_schemas");
-        (2..=4).for_each(|broker| cluster.start(broker));
-        assert_eq!(cluster.partition("_schemas", 0).replicas.len(), expected, "{property:?}");
+        create(&mut cluster, topic, 1);
+        assert_eq!(wanted(&cluster, topic), [expected], "{topic} {property:?}");
     }
+}
+
+#[test]
+fn an_existing_cluster_keeps_its_defaults_until_it_adopts_the_new_ones() {
+    let mut cluster = Cluster::with(&[], &[(AUTO_REPLICATION, "false")]);
+    create(&mut cluster, "old", DEFAULT);
+    set(&mut cluster, AUTO_REPLICATION, None);
+    cluster.node.config.properties.remove(AUTO_REPLICATION);
+    cluster.node.crash(false);
+    cluster.node.advance_with_ticks(10_000);
+
+    (2..=3).for_each(|broker| cluster.start(broker));
+    assert_eq!(create(&mut cluster, "new", DEFAULT), 3);
+    let state =
+        |cluster: &mut Cluster| (wanted(cluster, "old"), min_isr(cluster, "new"), successor(cluster).settings.mode);
+    assert_eq!(state(&mut cluster), (vec![0], "1".into(), BalancerMode::Recommend));
+
+    set(&mut cluster, AUTO_REPLICATION, Some("true"));
+    assert_eq!(state(&mut cluster), (vec![3], "2".into(), BalancerMode::On));
+
+    set(&mut cluster, AUTO_REPLICATION, Some("false"));
+    assert_eq!(describe(&mut cluster, ResourceType::Broker, "", MIN_ISR), "1", "the ELR needs a common value");
 }

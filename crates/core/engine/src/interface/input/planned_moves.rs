@@ -28,6 +28,8 @@ pub(crate) enum Verdict {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Round {
     pub(crate) started: Vec<PlannedMove>,
+    /// Whether the plan has goals of self-healing, and not only adds the replicas that partitions want.
+    pub(crate) heals: bool,
     pub(crate) cancelled: Vec<LogId>,
     /// The new brokers that need further rounds, or `None` if this round has not looked at them.
     pub(crate) filling: Option<OrdSet<NodeId>>,

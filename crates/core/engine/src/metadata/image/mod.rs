@@ -28,7 +28,7 @@ pub use broker::{Broker, Endpoint};
 pub(crate) use broker::{OTTLA_BROKER, memory_level};
 pub use configs::{ConfigResource, Configs, ResourceType};
 pub use partition::Partition;
-pub(crate) use partition::{NO_LEADER, node_ids_to_wire};
+pub(crate) use partition::{NO_LEADER, has_chosen_factor, mark_chosen_factor, node_ids_to_wire};
 pub use partition_counts::PartitionCounts;
 pub use replay::ReplayError;
 pub(crate) use replay::type_name;

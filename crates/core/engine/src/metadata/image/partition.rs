@@ -2,11 +2,14 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::extension::loss::Losses;
+use ottla_protocol::extension::tags::CHOSEN_FACTOR_TAG;
 use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LOST_DIRECTORY;
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
+use ottla_protocol::wire::UnknownTags;
 
 /// The wire value for a partition without a leader.
 pub(crate) const NO_LEADER: i32 = -1;
@@ -43,6 +46,9 @@ pub struct Partition {
     pub last_known_elr: Vec<NodeId>,
     /// Where committed records may have been lost (ADR 0044).
     pub losses: Losses,
+    /// Whether someone has chosen the replication factor, so that the partition does not gain replicas by itself
+    /// (ADR 0045). It is never reset.
+    pub has_chosen_factor: bool,
 }
 
 impl Partition {
@@ -97,12 +103,18 @@ impl Partition {
             eligible_leader_replicas: nodes(record.eligible_leader_replicas.as_deref().unwrap_or_default()),
             last_known_elr: nodes(record.last_known_elr.as_deref().unwrap_or_default()),
             losses: Losses::read(&record.unknown_tagged_fields).unwrap_or_default(),
+            has_chosen_factor: has_chosen_factor(&record.unknown_tagged_fields),
         }
     }
 
     /// Returns the full state as a `PartitionRecord`.
     #[must_use]
     pub(crate) fn to_record(&self, topic_id: TopicId, partition: PartitionId) -> PartitionRecord {
+        let mut unknown_tagged_fields = self.losses.to_fields();
+        if self.has_chosen_factor {
+            mark_chosen_factor(&mut unknown_tagged_fields);
+        }
+
         let optional = |nodes: &[NodeId]| (!nodes.is_empty()).then(|| node_ids_to_wire(nodes));
         PartitionRecord {
             partition_id: partition.get(),
@@ -118,7 +130,7 @@ impl Partition {
             directories: self.directories.clone(),
             eligible_leader_replicas: optional(&self.eligible_leader_replicas),
             last_known_elr: optional(&self.last_known_elr),
-            unknown_tagged_fields: self.losses.to_fields(),
+            unknown_tagged_fields,
         }
     }
 
@@ -160,9 +172,20 @@ impl Partition {
         if let Some(losses) = Losses::read(&record.unknown_tagged_fields) {
             self.losses = losses;
         }
+        self.has_chosen_factor |= has_chosen_factor(&record.unknown_tagged_fields);
 
         self.partition_epoch = PartitionEpoch::new(self.partition_epoch.get().wrapping_add(1));
     }
+}
+
+/// Reads [`Partition::has_chosen_factor`] from the tagged fields of a record.
+pub(crate) fn has_chosen_factor(fields: &UnknownTags) -> bool {
+    fields.iter().any(|(tag, _)| tag == CHOSEN_FACTOR_TAG)
+}
+
+/// Makes a record set [`Partition::has_chosen_factor`].
+pub(crate) fn mark_chosen_factor(fields: &mut UnknownTags) {
+    fields.push(CHOSEN_FACTOR_TAG, Bytes::new());
 }
 
 pub(crate) fn node_ids_to_wire(nodes: &[NodeId]) -> Vec<i32> {

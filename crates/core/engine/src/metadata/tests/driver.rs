@@ -214,6 +214,7 @@ impl Node {
             Effect::RespondLater(id, response) => self.responses.push((id, response.run())),
             Effect::Fatal(message) => self.fatal = Some(message),
             Effect::IdTaken => self.fatal = Some("the id is taken".into()),
+            Effect::Claimed(claim) => self.fatal = Some(alloc::format!("{claim:?}")),
             Effect::Ready => self.is_ready = true,
             Effect::Call(call) => self.calls.push(*call),
             Effect::CheckConfigs(id, overrides, _) => {

@@ -164,6 +164,7 @@ impl TestNode {
                 Effect::Respond(id, response) => self.on_response(*id, response.clone()),
                 Effect::Fatal(message) => self.fatal = Some(message.clone()),
                 Effect::IdTaken => self.fatal = Some("the id is taken".into()),
+                Effect::Claimed(claim) => self.fatal = Some(alloc::format!("{claim:?}")),
                 Effect::Ready
                 | Effect::RespondLater(..)
                 | Effect::Compute(_)

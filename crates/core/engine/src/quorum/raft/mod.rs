@@ -30,6 +30,7 @@ mod election;
 mod fetches;
 mod follower;
 pub(crate) mod forced_recovery;
+mod founding;
 mod keep_alive;
 mod kraft_version;
 mod leader;
@@ -78,14 +79,14 @@ use ottla_protocol::log::{
 };
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
-use crate::interface::effect::Effects;
+use crate::interface::effect::{Claim, Effects};
 use crate::interface::input::RequestId;
 use crate::primitives::random::Random;
 use crate::primitives::time::{Mono, Now};
 
 pub use log_end::LogEnd;
 pub use messages::VoterChange;
-pub use setup::{RaftSetup, Timeouts};
+pub use setup::{AutoJoin, RaftSetup, Timeouts};
 pub(crate) use spare_voters::VoterReplacement;
 pub use status::QuorumStatus;
 
@@ -95,6 +96,7 @@ use ballot::Ballot;
 use batches::{Batch, Entry};
 use committed::Committed;
 use follower::Follower;
+use founding::Founding;
 use leader::Leader;
 use log::{LoadPurpose, MetadataLog};
 use messages::LeaderAndEpoch;
@@ -153,6 +155,10 @@ pub enum RaftEvent {
     Damaged(String),
     /// All damaged files have been replaced.
     Repaired,
+    /// The leader of another quorum calls this member as its voter. The node must stop.
+    Claimed(Claim),
+    /// A timer has found that this member cannot start.
+    Failed(Fatal),
 }
 
 /// The reason that an append was rejected.
@@ -229,10 +235,14 @@ pub struct Raft {
     /// Whether this member has been a voter at any time since the process started. Such a member does not auto-join
     /// again after it is removed from the voter set.
     was_voter: bool,
+    /// See [`Self::set_other_controllers`].
+    other_controllers: usize,
     /// Present while this member may lack votes or records that it once had ([`recovery`]).
     recovery: Option<Recovery>,
     /// The voters that have asked this incarnation to found the quorum with them.
     founders: OrdSet<NodeId>,
+    /// Present while this member listens before it founds a cluster ([`founding`]).
+    founding: Option<Founding>,
     salvage: Salvage,
     repair: Repair,
     /// The rebuild of a log that was damaged at startup, until `quorum-state` records the loss.
@@ -276,8 +286,10 @@ impl Raft {
             dead_leader: None,
             no_election_before: Mono::default(),
             was_voter: false,
+            other_controllers: 0,
             recovery: None,
             founders: OrdSet::new(),
+            founding: None,
             salvage: Salvage::default(),
             repair: Repair::default(),
             startup_rebuild: None,
@@ -441,7 +453,7 @@ impl Raft {
     pub fn tick(&mut self, now: Now, effects: &mut Effects) {
         self.suspend_timeouts(now);
         match &self.role {
-            Role::Starting => {}
+            Role::Starting => self.tick_founding(now, effects),
             Role::Unattached(_) => self.tick_unattached(now, effects),
             Role::Prospective(_) | Role::Candidate(_) => self.tick_ballot(now, effects),
             Role::Follower(_) => self.tick_follower(now, effects),
@@ -459,7 +471,7 @@ impl Raft {
     #[must_use]
     pub fn next_deadline(&self) -> Option<Mono> {
         let role = match &self.role {
-            Role::Starting => None,
+            Role::Starting => self.founding.as_ref().map(|founding| founding.deadline),
             Role::Unattached(it) => it.next_deadline(),
             Role::Prospective(ballot) | Role::Candidate(ballot) => ballot.next_deadline(),
             Role::Follower(it) => it.next_deadline(),

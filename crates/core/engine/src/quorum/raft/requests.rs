@@ -40,6 +40,16 @@ impl Raft {
         body: &RequestBody,
         effects: &mut Effects,
     ) -> Result<(), Fatal> {
+        self.check_caller(now, body);
+
+        // A deferred response would hold up the call of a leader on the same connection.
+        if self.is_called()
+            && let Some(response) = messages::reject_foreign_cluster(body, "")
+        {
+            self.responses.push((request, response));
+            return Ok(());
+        }
+
         if matches!(self.role, Role::Starting) {
             // Defer the request until the persisted vote and the log are loaded.
             self.deferred_requests.push((request, body.clone()));

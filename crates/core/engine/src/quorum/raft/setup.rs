@@ -27,11 +27,12 @@ pub struct RaftSetup {
     pub log_dir_path: Arc<str>,
     /// Whether this node has the controller role and can therefore be a voter.
     pub is_controller: bool,
-    /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`.
-    /// Also set if `controller.quorum.voters` lists this controller and at least one other voter.
-    pub auto_join: bool,
+    /// When this controller adds itself to the voter set (KIP-1186).
+    pub auto_join: AutoJoin,
     /// Whether this node may start as the only voter.
     pub sole_voter: SoleVoter,
+    /// See [`QuorumConfig::may_be_called`](crate::config::QuorumConfig::may_be_called).
+    pub may_be_called: bool,
     /// The first of `controller.listener.names`, through which this node connects to the voters.
     pub listener: String,
     /// This node's controller endpoints. The endpoint for `listener` comes first.
@@ -44,6 +45,18 @@ pub struct RaftSetup {
     pub timeouts: Timeouts,
     /// The random seed. It must differ for every incarnation of a node.
     pub seed: u128,
+}
+
+/// When a controller that is not a voter adds itself to the voter set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AutoJoin {
+    /// It waits for an operator, or for self-healing.
+    Never,
+    /// If that leads to three voters. This is for a node that nobody has made a controller.
+    WhileNeeded,
+    /// At once. This is for `controller.quorum.auto.join.enable`, and for a controller that `controller.quorum.voters`
+    /// lists among others.
+    Always,
 }
 
 /// The quorum timeouts, in ms.
@@ -94,6 +107,13 @@ impl RaftSetup {
 
         // A listed voter may be missing from the voter set in the log, for example after its disk was replaced.
         let is_listed = voters.iter().any(|(id, _)| *id == config.node_id);
+        let auto_join = match quorum.auto_join {
+            _ if !config.is_controller => AutoJoin::Never,
+            _ if is_listed => AutoJoin::Always,
+            Some(true) => AutoJoin::Always,
+            None if config.has_implicit_controller => AutoJoin::WhileNeeded,
+            Some(false) | None => AutoJoin::Never,
+        };
 
         let voter = |(id, endpoint): &(NodeId, Endpoint)| Voter {
             key: ReplicaKey { id: *id, directory: Uuid::ZERO },
@@ -114,8 +134,9 @@ impl RaftSetup {
             listener,
             endpoints,
             is_controller: config.is_controller,
-            auto_join: config.is_controller && (quorum.auto_join || is_listed),
+            auto_join,
             sole_voter: quorum.sole_voter,
+            may_be_called: quorum.may_be_called,
             voters: voters.iter().map(voter).collect(),
             bootstrap: if config.is_controller {
                 quorum.bootstrap.clone()

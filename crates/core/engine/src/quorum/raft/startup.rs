@@ -127,7 +127,18 @@ impl Raft {
             return Ok(());
         }
 
+        if self.begin_founding(now) {
+            return self.replay_deferred_requests(now, effects);
+        }
+        self.finish_startup(now, effects)
+    }
+
+    pub(super) fn finish_startup(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
         self.restore_role(now, effects)?;
+        self.replay_deferred_requests(now, effects)
+    }
+
+    fn replay_deferred_requests(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
         for (request, body) in core::mem::take(&mut self.deferred_requests) {
             self.on_request(now, request, &body, effects)?;
         }

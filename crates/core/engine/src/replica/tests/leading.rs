@@ -32,7 +32,7 @@ fn state(leader: i32, leader_epoch: i32, partition_epoch: i32, isr: &[i32]) -> H
 }
 
 /// Creates the leader of a partition with three replicas.
-fn leader(isr: &[i32], min_insync_replicas: u32) -> Harness {
+fn leader(isr: &[i32], min_insync_replicas: usize) -> Harness {
     Harness::of(&state(1, LEADER_EPOCH, 1, isr), min_insync_replicas, None, empty_log())
 }
 
@@ -395,7 +395,7 @@ fn leader_that_an_eligible_leader_replica_may_have_replaced_confirms_no_deletion
         let mut h = leader(&[1], 1);
         h.write_one(1);
         h.deleted_up_to(1);
-        h.replica.config.min_insync_replicas = min_insync_replicas;
+        h.replica.config.min_insync_replicas = min_insync_replicas.into();
         assert_eq!(h.replica.low_watermark(Followers::Live, None, may_be_fenced).get(), expected);
     }
 }
@@ -406,8 +406,9 @@ fn eligible_leader_replica_holds_back_every_kind_of_deletion() {
         let mut h = leader(&[1], 1);
         h.write_one(1);
         h.deleted_up_to(1);
-        h.replica.config.min_insync_replicas = 2;
+        h.replica.config.min_insync_replicas = 2.into();
         let partition = Partition {
+            has_chosen_factor: false,
             replicas: nodes(&[1, 2]),
             directories: Vec::new(),
             isr: vec![ME],

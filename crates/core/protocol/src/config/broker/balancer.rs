@@ -1,16 +1,30 @@
 //! Properties of self-healing, maintenance and the removal of brokers.
 
 use super::{Row, key};
-use crate::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
-use crate::config::ConfigType::{Int, List, Long, String};
+use crate::balancer::{
+    AUTO_REPLICATION, DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS,
+};
+use crate::config::ConfigType::{Boolean, Int, List, Long, String};
 use crate::config::Cost::Nothing;
-use crate::config::Owner::{Operation, Portable};
+use crate::config::Owner::{Operation, Portable, ThisCluster};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::ClusterWide;
 use crate::config::Validator::{Any, AtLeast, Between, Ids, OneOf};
 
 /// Only the active controller applies these, so none of them can be set for a single broker.
 pub(super) const KEYS: &[Row] = &[
+    key(
+        AUTO_REPLICATION,
+        Boolean,
+        Some("false"),
+        Any,
+        ClusterWide(ThisCluster, Nothing),
+        Supported,
+        "A new cluster sets this to true, unless server.properties has another value. Topics whose replication factor \
+         nobody has chosen then gain replicas as brokers join, up to three. min.insync.replicas defaults to 2 for a \
+         topic with three replicas, ottla.balancer.mode to on, and the first three nodes become voters. Setting it to \
+         true removes a cluster-wide min.insync.replicas of 1.",
+    ),
     key(
         "ottla.balancer.mode",
         String,
@@ -20,7 +34,8 @@ pub(super) const KEYS: &[Row] = &[
         Supported,
         "Whether the cluster heals itself. With on, the active controller replaces dead brokers and voters, fills new \
          brokers, relieves full disks and repairs rack placement. With recommend, health checks and the console show \
-         the plan, and `ottla cluster heal` applies it.",
+         the plan, and `ottla cluster heal` applies it. With ottla.auto.replication.enable, as in a new cluster, the \
+         default is on.",
     ),
     key(
         "ottla.balancer.node.timeout.ms",

@@ -61,7 +61,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ReadOnly,
         Supported,
-        "Replication factor of topics that are created without an explicit one, including auto-created topics.",
+        "Replication factor of topics that are created without an explicit one, including auto-created topics. \
+         Unless it is set, it is the number of brokers, up to three; see ottla.auto.replication.enable.",
     ),
     key(
         "auto.create.topics.enable",

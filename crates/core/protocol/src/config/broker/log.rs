@@ -461,7 +461,7 @@ pub(super) const KEYS: &[Row] = &[
         Supported,
         "Minimum ISR size, including the leader, for a write with acks=all to succeed. Default for the topic config \
          of the same name. The value in server.properties only initializes the cluster-wide default; change it later \
-         with kafka-configs.",
+         with kafka-configs. With ottla.auto.replication.enable, the default is 2 for a topic with three replicas.",
     ),
     key(
         "unclean.leader.election.enable",

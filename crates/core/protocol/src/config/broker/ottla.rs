@@ -184,8 +184,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __consumer_offsets as brokers join, up to \
-         offsets.topic.replication.factor. The controller sets this to false when an operator reduces that topic's \
-         replicas.",
+         offsets.topic.replication.factor.",
     ),
     key(
         "ottla.transaction.state.log.auto.replication.enable",
@@ -195,8 +194,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __transaction_state as brokers join, up to \
-         transaction.state.log.replication.factor. The controller sets this to false when an operator reduces that \
-         topic's replicas.",
+         transaction.state.log.replication.factor.",
     ),
     key(
         "ottla.share.coordinator.state.topic.auto.replication.enable",
@@ -206,8 +204,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide(ThisCluster, Nothing),
         Supported,
         "Whether the controller adds replicas to __share_group_state as brokers join, up to \
-         share.coordinator.state.topic.replication.factor. The controller sets this to false when an operator reduces \
-         that topic's replicas.",
+         share.coordinator.state.topic.replication.factor.",
     ),
     key(
         "ottla.registry.compatibility.level",
@@ -263,8 +260,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ClusterWide(ThisCluster, Nothing),
         Supported,
-        "Whether the controller adds replicas to the schema registry's topic as brokers join, up to three. The \
-         controller sets this to false when an operator reduces that topic's replicas.",
+        "Whether the controller adds replicas to the schema registry's topic as brokers join, up to three.",
     ),
     key(
         "ottla.stall.failover.enable",

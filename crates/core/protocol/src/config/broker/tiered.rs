@@ -195,8 +195,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ClusterWide(ThisCluster, Nothing),
         Supported,
-        "Whether the controller adds replicas to __remote_log_metadata as brokers join. The controller sets this to \
-         false when an operator reduces that topic's replicas.",
+        "Whether the controller adds replicas to __remote_log_metadata as brokers join.",
     ),
     key(
         "ottla.remote.storage.cache.bytes",

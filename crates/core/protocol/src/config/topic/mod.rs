@@ -283,7 +283,8 @@ pub const KEYS: &[ConfigKey] = &[
         (Portable, cost::MIN_ISR),
         &[same("min.insync.replicas")],
         "Minimum ISR size, including the leader, for a write with acks=all to succeed. Below it, such writes are \
-         rejected with NOT_ENOUGH_REPLICAS.",
+         rejected with NOT_ENOUGH_REPLICAS. With ottla.auto.replication.enable, as in a new cluster, the default is 2 \
+         once the topic has three replicas.",
     ),
     key(
         "preallocate",

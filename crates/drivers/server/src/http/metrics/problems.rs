@@ -10,6 +10,7 @@ use ottla_engine::metadata::{ConfigResource, Image, Topic};
 use ottla_health::snapshot::{Broker, Liveness, LogDir, Partition, Snapshot};
 use ottla_health::{Area, Health, Problem, Severity, Subject, rules};
 use ottla_protocol::extension::problem::NodeProblem;
+use ottla_protocol::health::{MinInsyncReplicas, SAFE_REPLICAS};
 use ottla_protocol::log::LogDirUsage;
 use ottla_usage::merge;
 
@@ -128,8 +129,12 @@ fn log_dir(usage: &LogDirUsage) -> LogDir {
     LogDir { path: usage.path.clone(), is_online, total_bytes, usable_bytes }
 }
 
-/// Leaves out the partitions that have a leader and a full ISR, which could only cause notices.
+/// Leaves out the partitions that could only cause notices: those that have a leader and a full ISR, unless their only
+/// replica is on this node. Each node reports its own, so that a scrape's cost does not grow with the cluster.
 fn add_unhealthy_partitions(snapshot: &mut Snapshot, scrape: &Scrape) {
+    let is_large_enough = snapshot.brokers.len() >= SAFE_REPLICAS;
+    let own = Some(scrape.node.config.node_id);
+
     let mut topics = Vec::new();
     let mut next = Some(Arc::from(""));
     while let Some(from) = next {
@@ -143,7 +148,9 @@ fn add_unhealthy_partitions(snapshot: &mut Snapshot, scrape: &Scrape) {
     for topic in topics {
         let mut min_isr = None;
         for (index, partition) in topic.iter() {
-            if partition.leader.is_some() && partition.isr.len() == partition.replicas.len() {
+            let replication_factor = partition.replication().replication_factor();
+            let is_at_risk = is_large_enough && replication_factor == 1 && partition.leader == own;
+            if partition.leader.is_some() && partition.isr.len() == partition.replicas.len() && !is_at_risk {
                 continue;
             }
             if min_isr.is_none() {
@@ -157,17 +164,17 @@ fn add_unhealthy_partitions(snapshot: &mut Snapshot, scrape: &Scrape) {
                 isr: partition.isr.to_vec(),
                 adding: partition.adding.to_vec(),
                 is_moving: !partition.adding.is_empty() || !partition.removing.is_empty(),
-                min_isr,
+                min_isr: min_isr.map(|setting| setting.for_replicas(replication_factor)),
             });
         }
     }
 }
 
-fn min_isr_of(topic: &Topic, image: &Image, config: &NodeConfig) -> usize {
+fn min_isr_of(topic: &Topic, image: &Image, config: &NodeConfig) -> MinInsyncReplicas {
     let layers = Layers {
         broker: image.configs.get(&ConfigResource::broker(config.node_id)),
         cluster: image.configs.get(&ConfigResource::cluster()),
         properties: &config.properties,
     };
-    layers.election_config(image.configs.get(&ConfigResource::topic(&topic.name))).min_insync_replicas as usize
+    layers.election_config(image.configs.get(&ConfigResource::topic(&topic.name))).min_insync_replicas
 }

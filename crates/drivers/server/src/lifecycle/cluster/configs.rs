@@ -8,6 +8,7 @@ use crate::config::{NodeConfig, Origin, Sources, advertised, controller_listener
 use crate::lifecycle::join::{log_dir_owner, new_cluster_id};
 
 const FLAG: Origin = Origin::Flag("--nodes");
+const ELECTION_TIMEOUT: &str = "controller.quorum.election.timeout.ms";
 
 /// Returns the configuration of each node of an in-process cluster. The nodes use consecutive ports, starting at the
 /// ports of `first`. Node N stores its data in a `nodeN` subdirectory of each log directory.
@@ -18,7 +19,6 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
     let cluster_id = cluster_id(first).map_err(|error| vec![error.to_string()])?;
     check_size(first, count)?;
 
-    let replicas = count.min(3).to_string();
     let voters: Vec<String> = (1..=count).map(|id| format!("{id}@localhost:0")).collect();
     let node = |index: u16| {
         let mut node_sources = sources.clone();
@@ -66,15 +66,9 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
             put(&mut node_sources, "ottla.registry.listener", host_with_port(host, offset_port(*port)));
         }
 
-        let defaults = [
-            ("default.replication.factor", replicas.as_str()),
-            // The nodes share a machine and start together, so a short timeout is enough.
-            ("controller.quorum.election.timeout.ms", "100"),
-        ];
-        for (key, value) in defaults {
-            if node_sources.get(key).is_none() {
-                put(&mut node_sources, key, value.to_owned());
-            }
+        // The nodes share a machine and start together, so a short timeout is enough.
+        if node_sources.get(ELECTION_TIMEOUT).is_none() {
+            put(&mut node_sources, ELECTION_TIMEOUT, "100".to_owned());
         }
 
         let mut config = resolve(&node_sources)?.node;

@@ -10,6 +10,7 @@ use ottla_access::SecurityProtocol;
 use ottla_client::transport::Connector;
 use ottla_client::{Address, ConnectionError, ConnectionFailure};
 use ottla_engine::config::NodeConfig;
+pub use ottla_engine::effect::Claim;
 use ottla_engine::peer::Endpoint;
 pub use ottla_runtime::discovery::Cluster;
 use ottla_runtime::discovery::{self, DiscoveryError};

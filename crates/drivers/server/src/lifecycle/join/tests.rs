@@ -22,7 +22,7 @@ enum FakeNode {
 impl FakeNode {
     fn served(self) -> &'static [ApiKey] {
         match self {
-            Self::Broker(true) => &[ApiKey::DescribeCluster, ApiKey::DescribeQuorum],
+            Self::Broker(true) => &[ApiKey::DescribeCluster, ApiKey::DescribeQuorum, ApiKey::DescribeConfigs],
             Self::Broker(false) => &[ApiKey::DescribeCluster],
             Self::Controller => &[ApiKey::DescribeCluster, ApiKey::BrokerRegistration],
         }
@@ -54,6 +54,9 @@ impl FakeNode {
                 let node =
                     describe_quorum_response::Node { node_id: 8, listeners: vec![listener], ..Default::default() };
                 DescribeQuorumResponse { nodes: vec![node], ..Default::default() }.into()
+            }
+            (Self::Broker(true), RequestBody::DescribeConfigs(_)) => {
+                ottla_protocol::messages::DescribeConfigsResponse::default().into()
             }
             (_, request) => panic!("{self:?} received an unexpected request: {request:?}"),
         }
@@ -117,6 +120,7 @@ async fn broker_lists_all_nodes_but_controller_lists_only_controllers() {
         controller_ids: [8].into(),
         brokers: [(1, endpoint("b1", 9092)), (3, endpoint("b3", 9092))].into(),
         node_ids: Some([1, 3, 8].into()),
+        has_auto_replication: false,
         is_remote: false,
     };
     assert_eq!(find_cluster(&Connectors::default(), &[at], "").await.unwrap(), cluster);

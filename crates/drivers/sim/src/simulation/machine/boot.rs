@@ -9,6 +9,7 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};
+use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_runtime::connection::Admission;
@@ -50,7 +51,9 @@ impl Machine {
         };
 
         let config = match NodeConfig::from_properties(self.properties(manager.cluster_id())) {
-            Ok(config) => NodeConfig { is_temporary: self.plan.is_manual, ..config },
+            Ok(config) => {
+                NodeConfig { is_temporary: self.plan.is_manual, has_implicit_controller: self.plan.grows, ..config }
+            }
             Err(errors) => return startup_failure(format!("{errors:?}")),
         };
 
@@ -141,6 +144,11 @@ impl Machine {
             set("allow.everyone.if.no.acl.found", "true");
         }
 
+        // The other plans choose each topic's replication, and whether the cluster heals itself.
+        if self.plan.is_cluster() && !self.plan.grows {
+            properties.entry(AUTO_REPLICATION.to_owned()).or_insert_with(|| "false".to_owned());
+        }
+
         if !self.plan.flushes_before_ack {
             properties.entry(FLUSH_BEFORE_ACK.to_owned()).or_insert_with(|| "false".to_owned());
         }
@@ -168,7 +176,9 @@ impl Machine {
         if self.plan.transactions.is_some() {
             set("transaction.state.log.num.partitions", "2");
             set("transaction.state.log.replication.factor", &self.plan.replication_factor().to_string());
-            set("transaction.state.log.min.isr", "1");
+            if !self.plan.grows {
+                set("transaction.state.log.min.isr", "1");
+            }
         }
 
         if self.plan.share_group.is_some() {
@@ -181,7 +191,9 @@ impl Machine {
 
             set("share.coordinator.state.topic.num.partitions", "2");
             set("share.coordinator.state.topic.replication.factor", &self.plan.replication_factor().to_string());
-            set("share.coordinator.state.topic.min.isr", "1");
+            if !self.plan.grows {
+                set("share.coordinator.state.topic.min.isr", "1");
+            }
             set("share.coordinator.snapshot.update.records.per.snapshot", &(self.seed % 5 * 8).to_string());
             set("share.coordinator.state.topic.prune.interval.ms", "2000");
             set("share.coordinator.cold.partition.snapshot.interval.ms", "3000");
@@ -216,9 +228,12 @@ impl Machine {
             set("ottla.log.scrub.bytes.per.second", "67108864");
         }
 
+        if self.plan.heals || self.plan.grows {
+            set("ottla.balancer.interval.ms", &HEALING_INTERVAL_MS.to_string());
+        }
+
         if self.plan.heals {
             set("ottla.balancer.mode", "on");
-            set("ottla.balancer.interval.ms", &HEALING_INTERVAL_MS.to_string());
             set("ottla.balancer.node.timeout.ms", &NODE_TIMEOUT_MS.to_string());
 
             if self.seed.is_multiple_of(2) {
@@ -273,8 +288,8 @@ impl Machine {
         let controllers = (0..self.plan.voters).map(|at| address(CONTROLLER, at));
 
         // The first controller founds a dynamic quorum. By its next start, it may no longer be a voter.
-        let is_founder = self.at == 0 && (self.incarnation <= 1 || !self.plan.changes_voters);
-        if (self.plan.voters > 1 && !self.plan.changes_voters) || self.plan.is_manual {
+        let is_founder = self.at == 0 && (self.incarnation <= 1 || !self.plan.has_dynamic_quorum());
+        if (self.plan.voters > 1 && !self.plan.has_dynamic_quorum()) || self.plan.is_manual {
             let voters = controllers.enumerate().map(|(at, address)| format!("{}@{address}", self.plan.node_id(at)));
             set("controller.quorum.voters", &voters.collect::<Vec<_>>().join(","));
         } else if !is_founder {

@@ -547,6 +547,7 @@ impl Machine {
             Effect::CheckConfigs(id, ..) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
             Effect::Remote(ticket, job) => self.start_remote_job(now, ticket, *job),
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
+            Effect::Claimed(_) => unreachable!("a simulated node that has lost its disk knows its cluster"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));
                 let Call { id: CallId { link, number }, to, timeout_ms, body } = *call;

@@ -22,6 +22,7 @@ use crate::interface::peer::{Call, CallId, Endpoint};
 use crate::primitives::random::Random;
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::AutoJoin;
 use crate::quorum::raft::VoterChange;
 use crate::quorum::raft::batches::{Content, Entry, VersionedRecord};
 use crate::quorum::raft::peers::ReplicaKey;
@@ -169,7 +170,8 @@ impl Cluster {
             log_dir_path: "data".into(),
             is_controller: !member.is_observer || self.voters == 0,
             sole_voter: crate::config::SoleVoter::Allowed,
-            auto_join: self.voters == 0,
+            auto_join: if self.voters == 0 { AutoJoin::Always } else { AutoJoin::Never },
+            may_be_called: false,
             listener: "CONTROLLER".into(),
             endpoints: Vec::from([ottla_protocol::messages::voters_record::Endpoint {
                 name: "CONTROLLER".into(),
@@ -424,6 +426,7 @@ impl Cluster {
         let now = self.now();
         let member = self.members.get_mut(&id).unwrap();
         match event {
+            RaftEvent::Claimed(_) | RaftEvent::Failed(_) => unreachable!("no member listens before it founds a quorum"),
             RaftEvent::Snapshot(snapshot, entries) => {
                 assert!(snapshot.end_offset >= member.end, "a snapshot never moves a member backwards");
                 member.applied = from_snapshot(&entries);

@@ -15,6 +15,7 @@ use crate::interface::effect::{Effect, Effects};
 use crate::interface::input::RequestId;
 use crate::interface::peer::{Call, Endpoint};
 use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::AutoJoin;
 use crate::quorum::raft::batches::{VersionedRecord, encode_records};
 use crate::quorum::raft::messages::{self, LeaderAndEpoch};
 use crate::quorum::raft::peers::ReplicaKey;
@@ -44,6 +45,17 @@ impl Member {
 
     /// Creates node 1 with the given static voters. With no voters, it bootstraps a standalone quorum.
     pub(super) fn of(disk: Disk, voters: Vec<Voter>) -> Self {
+        Self::start(disk, voters, false)
+    }
+
+    /// Creates node 1 on an empty disk, at an address that other nodes may know.
+    pub(super) fn founder() -> Self {
+        let mut founder = Self::start(Disk::default(), Vec::new(), true);
+        founder.run_disk_jobs();
+        founder
+    }
+
+    fn start(disk: Disk, voters: Vec<Voter>, may_be_called: bool) -> Self {
         let name = "QUORUM".into();
         let Endpoint { host, port } = endpoint(1);
         let raft = Raft::new(RaftSetup {
@@ -54,7 +66,8 @@ impl Member {
             log_dir_path: "data".into(),
             is_controller: voters.is_empty(),
             sole_voter: crate::config::SoleVoter::Allowed,
-            auto_join: false,
+            auto_join: AutoJoin::Never,
+            may_be_called,
             listener: "QUORUM".into(),
             endpoints: Vec::from([voters_record::Endpoint { name, host, port, ..Default::default() }]),
             voters,

@@ -8,6 +8,7 @@ mod elections;
 mod follower;
 mod forced_recovery;
 mod formats;
+mod founding;
 mod golden;
 mod histories;
 mod liveness;
