@@ -1,15 +1,12 @@
 //! The requests with which `ottla recover` learns the state of the other nodes (ADR 0041).
 
-use bytes::Bytes;
-use ottla_engine::quorum_recovery::{Peer, PeerState};
+use ottla_engine::quorum_recovery::{Peer, PeerState, build_status_request};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
-use ottla_protocol::ids::Uuid;
-use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use ottla_protocol::messages::{DescribeClusterResponse, FetchRequest, FetchResponse, RequestBody, ResponseBody};
+use ottla_protocol::messages::{DescribeClusterResponse, FetchResponse, RequestBody, ResponseBody};
 
 /// Returns the request for a node of the cluster `cluster_id`.
 ///
@@ -20,12 +17,7 @@ pub fn request(peer: &Peer, cluster_id: &str) -> RequestBody {
         return ProblemsRequest.to_request().into();
     }
 
-    let partition = FetchPartition { current_leader_epoch: 0, last_fetched_epoch: 0, ..Default::default() };
-    let topic = FetchTopic { topic_id: Uuid::METADATA_TOPIC, partitions: vec![partition], ..Default::default() };
-    let cluster_id = Some(cluster_id.to_owned());
-    let mut request = FetchRequest { cluster_id, session_epoch: -1, topics: vec![topic], ..Default::default() };
-    request.unknown_tagged_fields.push(MEMBER_STATUS_TAG, Bytes::new());
-    request.into()
+    build_status_request(cluster_id).into()
 }
 
 /// Reads the response to [`request`].

@@ -12,3 +12,4 @@ mod tests;
 pub use self::plan::{PeerState, Plan};
 pub use self::refusal::Refusal;
 pub use self::survivor::{Peer, Survivor};
+pub use crate::quorum::raft::build_status_request;

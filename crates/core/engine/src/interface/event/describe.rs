@@ -19,7 +19,7 @@ const ACLS_NOT_ENFORCED: &str = "the cluster has ACLs, but this node has no auth
      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and restart the node";
 const VOTER_RECOVERING: &str = "this controller is new, or has lost part of its metadata log or its quorum-state. It \
      fetches the log from the other voters and does not vote until it has caught up. If the other voters cannot form a \
-     majority by themselves, start all of them";
+     majority by themselves, start all of them. The only voter waits for all of controller.quorum.bootstrap.servers";
 const VOTER_UNREGISTERED: &str = "this broker is also a controller of a static quorum, and unregistering does not \
      remove a voter. Keep it running with process.roles=controller, or replace it in place; if the other voters are \
      retired too, the quorum loses its majority. See docs/operate/migrate-machines.md";

@@ -89,7 +89,8 @@ impl Raft {
     /// Creates the ballot of a pre-vote.
     pub(super) fn new_pre_vote(&mut self, now: Now) -> Ballot {
         let mut ballot = self.new_ballot(now);
-        if self.may_have_missed_recovery() {
+        // A recovering voter has to hear from all others, not only from the fastest majority.
+        if self.may_have_missed_recovery() || self.is_recovering() {
             ballot.awaited = ballot.requests.keys().copied().collect();
         }
         ballot
@@ -160,8 +161,13 @@ impl Raft {
         let Some(voter) = ballot.voter_of(id) else { return };
 
         ballot.record(voter, response, now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms));
+        let outcome = ballot.outcome(needed, self.voters.current().len());
 
-        match ballot.outcome(needed, self.voters.current().len()) {
+        if is_pre_vote && response.is_some_and(messages::is_granted) {
+            self.observe_granted_pre_vote(voter.id);
+        }
+
+        match outcome {
             Outcome::Won if is_pre_vote => self.become_candidate(now, effects),
             Outcome::Won => self.on_election_won(now, effects),
             Outcome::Lost if is_pre_vote => self.abandon_pre_vote(now, effects),

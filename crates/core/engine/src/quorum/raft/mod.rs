@@ -52,6 +52,7 @@ mod slow_elections;
 mod snapshot_download;
 pub mod snapshot_file;
 mod snapshots;
+mod sole_voter;
 mod spare_voters;
 mod stalled;
 mod startup;
@@ -100,6 +101,7 @@ use founding::Founding;
 use leader::Leader;
 use log::{LoadPurpose, MetadataLog};
 use messages::LeaderAndEpoch;
+pub use messages::build_status_request;
 use peers::{Calls, ReplicaKey};
 use recovery::Recovery;
 use repair::Repair;
@@ -107,6 +109,7 @@ use resigned::Resigned;
 use salvage::Salvage;
 use slow_elections::ElectionSpeed;
 use snapshots::Snapshots;
+use sole_voter::Survey;
 use stalled::DiskState;
 use state_file::QuorumState;
 use unattached::Unattached;
@@ -244,6 +247,7 @@ pub struct Raft {
     /// Present while this member listens before it founds a cluster ([`founding`]).
     founding: Option<Founding>,
     salvage: Salvage,
+    survey: Survey,
     repair: Repair,
     /// The rebuild of a log that was damaged at startup, until `quorum-state` records the loss.
     startup_rebuild: Option<MetadataRebuild>,
@@ -291,6 +295,7 @@ impl Raft {
             founders: OrdSet::new(),
             founding: None,
             salvage: Salvage::default(),
+            survey: Survey::default(),
             repair: Repair::default(),
             startup_rebuild: None,
             is_shutting_down: false,
@@ -461,6 +466,7 @@ impl Raft {
             Role::Resigned(_) => self.tick_resigned(now, effects),
         }
 
+        self.tick_survey(now);
         self.tick_salvage(now, effects);
         self.advance_repair(now, effects);
         self.maybe_request_snapshot(now);
@@ -479,7 +485,9 @@ impl Raft {
             Role::Leader(it) => it.next_deadline(self.other_voters_needed()),
             Role::Resigned(it) => it.next_deadline(),
         };
-        [role, self.snapshot_deadline(), self.salvage_deadline(), self.repair_deadline()].into_iter().flatten().min()
+        let deadlines =
+            [role, self.snapshot_deadline(), self.survey_deadline(), self.salvage_deadline(), self.repair_deadline()];
+        deadlines.into_iter().flatten().min()
     }
 
     /// Takes the next queued event.

@@ -10,7 +10,9 @@
 //!
 //! If the other voters cannot elect a leader by themselves, they all send Vote requests, which reveal where their logs
 //! end. Once the member has received one from every other voter, it takes part again, but only in later epochs and only
-//! to elect a log that is as up to date as all of theirs and as its own was.
+//! to elect a log that is as up to date as all of theirs and as its own was. A voter that has not learned of its own
+//! addition sends no such request, so a pre-vote that it grants counts too. A member whose log has no other voter asks
+//! the other controllers instead ([`sole_voter`](super::sole_voter)).
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset};
@@ -31,6 +33,15 @@ pub(super) struct Recovery {
     log_ends: OrdMap<NodeId, LogEnd>,
     /// The highest epoch among each voter's first Vote request. This member cannot have voted in a later epoch.
     last_uncertain_epoch: i32,
+    /// Whether every other controller has confirmed that it knows of no voter but this member.
+    pub(super) is_sole_voter: bool,
+}
+
+impl Recovery {
+    /// Keeps the member from acting in `epoch` or an earlier one, in which it may have acted before the loss.
+    pub(super) fn avoid_epoch(&mut self, epoch: i32) {
+        self.last_uncertain_epoch = self.last_uncertain_epoch.max(epoch);
+    }
 }
 
 impl Raft {
@@ -85,7 +96,19 @@ impl Raft {
         let Some(recovery) = &mut self.recovery else { return };
         let is_first_request = recovery.log_ends.insert(candidacy.candidate.id, candidacy.log_end).is_none();
         if is_first_request {
-            recovery.last_uncertain_epoch = recovery.last_uncertain_epoch.max(candidacy.epoch);
+            recovery.avoid_epoch(candidacy.epoch);
+        }
+    }
+
+    /// Records that `voter` has granted a pre-vote. So it is in no later epoch than this member, and its log adds
+    /// nothing to [`Self::claimed_log_end`].
+    pub(super) fn observe_granted_pre_vote(&mut self, voter: NodeId) {
+        let epoch = self.epoch();
+        if let Some(recovery) = &mut self.recovery
+            && !recovery.log_ends.contains_key(&voter)
+        {
+            recovery.log_ends.insert(voter, LogEnd::EMPTY);
+            recovery.avoid_epoch(epoch);
         }
     }
 
@@ -94,8 +117,8 @@ impl Raft {
         let Some(recovery) = &self.recovery else { return true };
         let mut others = self.voter_ids().filter(|id| *id != self.setup.node).peekable();
         let has_others = others.peek().is_some();
-        let has_heard_from_all = others.all(|id| recovery.log_ends.contains_key(&id));
-        has_others && has_heard_from_all && epoch > recovery.last_uncertain_epoch
+        let has_heard_from_all = has_others && others.all(|id| recovery.log_ends.contains_key(&id));
+        (has_heard_from_all || recovery.is_sole_voter) && epoch > recovery.last_uncertain_epoch
     }
 
     /// Returns the log end that this member reports in a pre-vote. It includes the lost records, so that other
@@ -117,6 +140,7 @@ impl Raft {
         if is_finished {
             self.recovery = None;
             self.salvage = Default::default();
+            self.survey = Default::default();
             self.persist_quorum_state(effects);
         }
         is_finished

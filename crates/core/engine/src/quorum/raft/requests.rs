@@ -96,6 +96,7 @@ impl Raft {
         self.on_discovery_response(now, id);
 
         let fetched = if let Some(ResponseBody::Fetch(body)) = &response { Some(body) } else { None };
+        self.on_survey_response(now, id, fetched);
         self.on_salvage_response(now, id, fetched, effects)?;
 
         match response {

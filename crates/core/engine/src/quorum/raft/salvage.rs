@@ -97,7 +97,8 @@ impl Raft {
             Role::Follower(it) => !it.has_fetched && matches!(it.fetch_state, FetchState::Due(_) | FetchState::Sent(_)),
             Role::Starting | Role::Candidate(_) | Role::Leader(_) | Role::Resigned(_) => false,
         };
-        is_leaderless && self.log.end() < self.claimed_log_end() && self.log.check_appends().is_ok()
+        let lacks_records = self.log.end() < self.claimed_log_end() || self.lacks_voters();
+        is_leaderless && lacks_records && self.log.check_appends().is_ok()
     }
 
     /// Extends the log with this member's own salvaged batches, or else fetches from the next voter.

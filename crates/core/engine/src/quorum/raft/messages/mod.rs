@@ -23,6 +23,7 @@ macro_rules! response {
 mod epochs;
 mod fetch;
 mod snapshot;
+mod status;
 mod vote;
 mod voters;
 
@@ -48,6 +49,8 @@ pub(super) use snapshot::{
     SnapshotChunk, build_fetch_snapshot_request, build_fetch_snapshot_response, parse_fetch_snapshot_request,
     parse_fetch_snapshot_response, snapshot_requester,
 };
+pub use status::build_status_request;
+pub(super) use status::parse_status_response;
 pub(super) use vote::{Candidacy, build_vote_request, build_vote_response, is_granted, parse_vote_request};
 pub use voters::VoterChange;
 pub(super) use voters::{build_add_voter_request, build_remove_voter_request, build_update_voter_request};

@@ -26,8 +26,9 @@ use crate::quorum::raft::AutoJoin;
 use crate::quorum::raft::VoterChange;
 use crate::quorum::raft::batches::{Content, Entry, VersionedRecord};
 use crate::quorum::raft::peers::ReplicaKey;
+use crate::quorum::raft::state_file::QuorumState;
 use crate::quorum::raft::voters::{Voter, Voters};
-use crate::quorum::raft::{Fatal, Raft, RaftEvent, RaftSetup, Timeouts, forced_recovery, snapshot_file};
+use crate::quorum::raft::{Fatal, LogEnd, Raft, RaftEvent, RaftSetup, Timeouts, forced_recovery, snapshot_file};
 
 /// A member, which may be running or stopped.
 pub(super) struct Member {
@@ -76,6 +77,8 @@ pub(super) struct Cluster {
     pub(super) loss: u64,
     /// Whether the leader rejects voter changes. A real leader rejects them until its controller is active.
     pub(super) rejects_voter_changes: bool,
+    /// The controllers that node 1 of a dynamic quorum has as bootstrap servers, from its next start on.
+    pub(super) peers_of_founder: Vec<i32>,
     /// One in this many disk jobs stalls for up to four seconds; 0 disables stalls.
     pub(super) stalls: u64,
     leaders: OrdMap<i32, i32>,
@@ -117,6 +120,7 @@ impl Cluster {
             blocked_links: OrdSet::new(),
             loss: 0,
             rejects_voter_changes: false,
+            peers_of_founder: Vec::new(),
             stalls: 0,
             leaders: OrdMap::new(),
             committed: OrdMap::new(),
@@ -181,7 +185,7 @@ impl Cluster {
             }]),
             voters: (1..=self.voters).map(voter).collect(),
             bootstrap: match self.voters {
-                0 if id == 1 => Vec::new(),
+                0 if id == 1 => self.peers_of_founder.iter().copied().map(endpoint).collect(),
                 0 => Vec::from([endpoint(1)]),
                 voters if member.is_observer => (1..=voters).map(endpoint).collect(),
                 _ => Vec::new(),
@@ -225,6 +229,16 @@ impl Cluster {
         let member = self.members.get_mut(&id).unwrap();
         member.disk = Disk { log_dir: member.disk.log_dir, ..Disk::default() };
         member.has_lost_log = true;
+    }
+
+    /// Kills a member, and leaves its files as a start does that has found a possibly torn write at offset `end`.
+    pub(super) fn tear_log(&mut self, id: i32, end: Offset) {
+        self.kill(id, true);
+        let disk = &mut self.members.get_mut(&id).unwrap().disk;
+        disk.lose_from(end);
+
+        let state = QuorumState::from_json(disk.quorum_state.as_ref().unwrap()).unwrap();
+        disk.quorum_state = Some(QuorumState { recovering: Some(LogEnd::EMPTY), ..state }.to_json(&[]));
     }
 
     /// Completes a member's recovery as a node would: commits a new record and waits until the member has flushed it.

@@ -1,5 +1,9 @@
 //! Voters without a log must not endanger the quorum.
 
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::Offset;
+
 use super::cluster::Cluster;
 use super::disk::Disk;
 use super::voters::dynamic_quorum;
@@ -118,4 +122,82 @@ fn voters_that_have_all_lost_their_logs_do_not_found_a_new_quorum() {
     (1..=3).for_each(|id| cluster.start(id));
     cluster.advance(20_000);
     assert_eq!(cluster.leader(), None);
+}
+
+/// Returns a quorum whose only voter is node 1, and the end of its log. That node has the other controllers as
+/// bootstrap servers. They follow its log, and become voters as soon as the test lets them.
+fn sole_voter_with_peers(seed: u64, peers: i32) -> (Cluster, Offset) {
+    let mut cluster = Cluster::bootstrapped(seed, peers);
+    cluster.rejects_voter_changes = true;
+    cluster.peers_of_founder = Vec::from_iter(2..=peers + 1);
+    cluster.run_until(2000, |cluster| cluster.leader().is_some());
+
+    let end = commit_everywhere(&mut cluster).next();
+    (cluster, end)
+}
+
+/// Returns the offset of a new record, once every member has applied and flushed it.
+fn commit_everywhere(cluster: &mut Cluster) -> Offset {
+    cluster.run_until(20_000, |cluster| cluster.leader().is_some());
+    let offset = cluster.append(cluster.leader().unwrap());
+    cluster.run_until(20_000, |cluster| cluster.members.values().all(|it| it.end > offset && it.disk.flushed > offset));
+    offset
+}
+
+/// Lets the peers become voters, and waits until that is committed.
+fn add_voters(cluster: &mut Cluster) -> Offset {
+    cluster.rejects_voter_changes = false;
+    cluster.run_until(20_000, |cluster| cluster.voters(1).len() == cluster.members.len());
+    commit_everywhere(cluster)
+}
+
+#[test]
+fn a_sole_voter_leads_again_after_a_torn_write_once_its_peers_know_no_other_voter() {
+    for seed in 0..8 {
+        let (mut cluster, end) = sole_voter_with_peers(seed, 2);
+        cluster.tear_log(1, end);
+        cluster.kill(3, true);
+        cluster.start(1);
+        cluster.advance(10_000);
+        assert_eq!(cluster.leader(), None, "node 3 may have become a voter");
+
+        cluster.start(3);
+        commit_everywhere(&mut cluster);
+    }
+}
+
+#[test]
+fn a_voter_that_has_lost_the_addition_of_the_other_voters_does_not_lead_alone() {
+    for (seed, peers) in (0..8).flat_map(|seed| [(seed, 1), (seed, 2)]) {
+        let (mut cluster, end) = sole_voter_with_peers(seed, peers);
+        let committed = add_voters(&mut cluster);
+        cluster.tear_log(1, end);
+        (2..=peers + 1).for_each(|id| cluster.kill(id, true));
+        cluster.start(1);
+        cluster.advance(10_000);
+        assert_eq!(cluster.leader(), None);
+
+        (2..=peers + 1).for_each(|id| cluster.start(id));
+        commit_everywhere(&mut cluster);
+        assert!(cluster.members[&1].applied.contains_key(&committed));
+        assert_eq!(cluster.voters(1).len(), cluster.members.len());
+    }
+}
+
+/// Such a voter sends no Vote requests.
+#[test]
+fn a_recovering_voter_is_elected_by_voters_that_have_not_learned_of_their_addition() {
+    for (seed, peers) in (0..8).flat_map(|seed| [(seed, 1), (seed, 2)]) {
+        let (mut cluster, end) = sole_voter_with_peers(seed, peers);
+        let committed = add_voters(&mut cluster);
+        cluster.tear_log(1, committed.next());
+        for id in 2..=peers + 1 {
+            cluster.kill(id, true);
+            cluster.members.get_mut(&id).unwrap().disk.lose_from(end);
+        }
+
+        (1..=peers + 1).for_each(|id| cluster.start(id));
+        commit_everywhere(&mut cluster);
+        assert!(cluster.members.values().all(|it| it.applied.contains_key(&committed)));
+    }
 }
