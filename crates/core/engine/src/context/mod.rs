@@ -47,6 +47,8 @@ pub(crate) struct Context<'a> {
     /// Whether the controller may have given the node's partitions to other brokers without the node knowing it yet,
     /// because the node has lost contact with it or has asked it for a controlled shutdown (ADR 0031).
     pub(crate) may_be_fenced: bool,
+    /// Whether the metadata log on disk may still have uncommitted batches at offsets that `image` covers.
+    pub(crate) is_truncating_metadata: bool,
     pub(crate) effects: &'a mut Effects,
     pub(crate) events: Events<'a>,
     pub(crate) tickets: &'a mut Tickets,

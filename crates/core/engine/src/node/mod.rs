@@ -425,6 +425,7 @@ impl Node {
             config: &self.config,
             image: self.metadata.image(),
             may_be_fenced: !is_in_contact || self.broker.is_in_controlled_shutdown(),
+            is_truncating_metadata: self.raft.is_truncating(),
             effects: io.effects,
             events: Events::new(io.now, &mut self.last_event, io.observer).for_step(self.config.node_id, io.cause),
             tickets: &mut self.tickets,

@@ -70,6 +70,7 @@ impl Leader {
             config: &self.config,
             image: &self.image,
             may_be_fenced: false,
+            is_truncating_metadata: false,
             effects: &mut Vec::new(),
             events: Events::new(now, &mut last_event, &mut events),
             tickets: &mut Tickets::default(),

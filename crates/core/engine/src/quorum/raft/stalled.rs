@@ -71,6 +71,12 @@ impl Raft {
         self.disk.is_stalled && self.pending_state_writes == 0 && self.voters.current().len() > self.majority()
     }
 
+    /// Returns whether the disk has yet to drop batches that this member has dropped. A member that follows the log in
+    /// memory delivers their successors meanwhile.
+    pub(crate) fn is_truncating(&self) -> bool {
+        !self.log.is_stable()
+    }
+
     /// Returns whether this member may send a Fetch from its log end offset.
     pub(super) fn may_fetch(&self) -> bool {
         self.is_persisted(self.log.end_offset()) || self.follows_in_memory()

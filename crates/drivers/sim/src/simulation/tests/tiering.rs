@@ -3,13 +3,16 @@
 use bytes::Bytes;
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use ottla_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, IncrementalAlterConfigsRequest};
 use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, SegmentState};
 use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
+use super::super::machine::{Calls, DiskStall};
 use super::scenarios::{MACHINES, SECOND_US};
 use super::{Plan, Simulation};
 use crate::simulation::{PlannedTiering, PlannedTransactions};
@@ -94,6 +97,12 @@ impl Simulation {
         let configs = configs.iter().map(config).collect();
         let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs, ..Default::default() }];
         self.send_to(0, 1, IncrementalAlterConfigsRequest { resources, ..Default::default() }.into());
+    }
+
+    fn create_contested_topic(&mut self, at: usize, num_partitions: i32) {
+        let topic =
+            CreatableTopic { name: "contested".into(), num_partitions, replication_factor: 1, ..Default::default() };
+        self.send_to(at, 5, CreateTopicsRequest { topics: vec![topic], timeout_ms: 5000, ..Default::default() }.into());
     }
 
     fn delete_topic(&mut self) {
@@ -554,6 +563,29 @@ fn a_deleted_topic_stays_restorable_until_it_is_purged() {
     assert_eq!((sim.count_objects("topic-0"), sim.find_deleted_batch()), (0, None));
     sim.tiering.requests.configs.clear();
     assert_eq!(sim.check_restores().unwrap().name, "lost-restore-point", "only the request excuses the loss");
+}
+
+/// A member whose disk hangs applies the committed records from memory, before it has truncated its own.
+#[test]
+fn records_that_a_deposed_controller_has_yet_to_truncate_do_not_stop_the_backup() {
+    let mut sim = Simulation::tiered(Plan { keeps_events: true, ..with_backups(plan(MACHINES, &[])) });
+    let deposed = sim.metadata.controller().unwrap();
+    let hang = DiskStall { calls: Calls::Flushes, log_dir: None, period_us: None, until: sim.now + 15 * SECOND_US };
+    sim.machines[deposed].stall_disk(sim.now, hang);
+    sim.isolate(deposed, 4 * SECOND_US);
+
+    // The records of the first request reach beyond all that the successor appends. The second one keeps its retry out.
+    sim.create_contested_topic(deposed, 500);
+    sim.run_until("another controller is active", |sim| sim.metadata.controller() != Some(deposed));
+    sim.create_contested_topic(sim.metadata.controller().unwrap(), 1);
+
+    sim.run_for(hang.until - sim.now - SECOND_US);
+    let applied = sim.machines[deposed].node().unwrap().image().end_offset;
+    assert!(applied >= sim.metadata.end() && sim.machines[deposed].end_of(LogId::METADATA) > Some(applied));
+
+    sim.run_until("the cluster is healthy", Simulation::is_healthy);
+    assert_eq!(sim.events.iter().find(|event| event.contains("changes that this cluster has lost")), None);
+    sim.drain_and_verify();
 }
 
 #[test]

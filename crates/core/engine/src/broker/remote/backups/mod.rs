@@ -198,6 +198,11 @@ impl Backups {
     ) {
         let now = cx.now.mono;
         if let Phase::Scanning(round, after) = &mut self.phase {
+            // The round identifies its metadata by a batch on disk, and a discarded one would look like a rollback.
+            if cx.is_truncating_metadata {
+                return;
+            }
+
             *after = scan::add_logs(round, *after, replicas);
             if after.is_some() {
                 return self.wake_at(now.plus_ms(1), cx);
