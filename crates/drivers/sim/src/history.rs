@@ -14,7 +14,7 @@ use std::sync::Arc;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
 
-pub use self::circumstances::{Circumstances, FaultWindow, FsyncLoss, MachineFault, Retention};
+pub use self::circumstances::{Circumstances, Expiration, FaultWindow, FsyncLoss, MachineFault, Retention};
 pub use self::excuses::Excuses;
 pub use self::exemptions::{Excuse, Exemptions, Tally};
 pub use self::incarnation::TopicIncarnation;

@@ -11,8 +11,8 @@ use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 
 use crate::history::{
-    Circumstances, Excuse, FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation, Outcome,
-    PollResponse, ReadRecord, Retention, Server, Tally, TopicIncarnation, Tp, Value,
+    Circumstances, Excuse, Expiration, FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation,
+    Outcome, PollResponse, ReadRecord, Retention, Server, Tally, TopicIncarnation, Tp, Value,
 };
 
 const TOPIC: TopicId = Uuid::from_u128(1);
@@ -469,6 +469,15 @@ fn wrong_offset_for_timestamp() {
             is_reported,
             "deletion below {before} at time {at}"
         );
+    }
+
+    for (at, start_offset, is_reported) in [(5, 2, false), (5, 1, true), (50, 2, true)] {
+        let mut history = history(vec![sent.clone(), lookup(1002, (2, 1003))], records.clone());
+        history.is_replicated = true;
+        let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
+        history.excuses.record().expirations.push(Expiration { log, start_offset, at });
+        let found = anomalies(&history);
+        assert_eq!(found.contains(&"timestamp-lookup"), is_reported, "retention below {start_offset} at time {at}");
     }
 }
 

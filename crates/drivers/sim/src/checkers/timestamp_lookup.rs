@@ -4,7 +4,7 @@
 use super::Anomaly;
 use super::polls::stable_records;
 use super::retention_overreach::deleted_up_to;
-use crate::history::{Circumstances, Excuse, History, OpKind, Operation, Outcome};
+use crate::history::{Circumstances, Excuse, History, OpKind, Operation, Outcome, Tp};
 
 const NAME: &str = "timestamp-lookup";
 
@@ -29,19 +29,13 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         if let Some(record) = at.filter(|r| r.value.is_ok() && r.timestamp != *stamp) {
             wrong(format!("the record has timestamp {}", record.timestamp));
         }
-        // As in Apache Kafka, a deposed leader applies retention on its own, so it may have deleted earlier matches.
-        let has_retention = final_log.retention_ms.is_some() || final_log.retention_bytes.is_some();
-        if history.exempts(NAME, Excuse::LeaderChange, |it| has_retention && it.may_be_stale(op)) {
-            continue;
-        }
 
         // Look for an earlier record that also matches. An empty result cannot be checked, because matching records may
         // have been appended later.
         let earlier = stable_records(history, final_log).filter(|r| r.offset < *offset);
         let skipped = earlier.filter(|r| r.timestamp >= *timestamp).last();
         let is_exempt = history.exempts(NAME, Excuse::UndoneDeletion, |circumstances| {
-            let undone = history.operations.iter().filter(|deletion| may_be_undone_after(circumstances, deletion, op));
-            history.is_replicated && skipped.is_some_and(|record| record.offset < deleted_up_to(undone, tp))
+            history.is_replicated && skipped.is_some_and(|it| was_deleted(history, circumstances, tp, it.offset, op))
         });
         if !is_exempt && let Some(record) = skipped {
             wrong(format!("offset {} has timestamp {}", record.offset, record.timestamp));
@@ -51,9 +45,16 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     found
 }
 
-/// Returns whether a DeleteRecords request may have been in effect during `lookup`, although the final log has the
-/// records. As in Apache Kafka, a leader deletes records before its followers do. If the leader fails in between, the
-/// request is not acknowledged, and the next leader still has the records.
+/// Returns whether the leader may have lacked the record at `offset` during `lookup`, although the final log has it. As
+/// in Apache Kafka, a leader deletes records before its followers do. If it fails in between, the next leader still has
+/// them, and with another clock or other segments, its retention need not delete them again.
+fn was_deleted(history: &History, circumstances: &Circumstances, tp: &Tp, offset: i64, lookup: &Operation) -> bool {
+    let undone = history.operations.iter().filter(|deletion| may_be_undone_after(circumstances, deletion, lookup));
+    offset < deleted_up_to(undone, tp) || circumstances.has_expired(tp, offset, lookup.completed)
+}
+
+/// Returns whether a DeleteRecords request may have been in effect during `lookup`, and then undone by a failover. Such
+/// a request is not acknowledged.
 fn may_be_undone_after(circumstances: &Circumstances, deletion: &Operation, lookup: &Operation) -> bool {
     deletion.outcome == Outcome::Unknown
         && !matches!(deletion.error, Some("OFFSET_OUT_OF_RANGE" | "POLICY_VIOLATION"))

@@ -29,6 +29,8 @@ pub struct Circumstances {
     pub late_requests: Vec<LateRequest>,
     /// The replicas that have applied retention.
     pub retentions: Vec<Retention>,
+    /// Each time that retention has advanced the log start offset of a replica.
+    pub expirations: Vec<Expiration>,
     /// The most that a broker's wall clock has been ahead, in ms.
     pub max_clock_error_ms: i64,
 }
@@ -42,6 +44,17 @@ pub struct Retention {
     pub end_offset: i64,
     /// The highest number of uncommitted offsets.
     pub uncommitted: i64,
+}
+
+/// A deletion of one replica's oldest records by retention.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Expiration {
+    /// The partition.
+    pub log: LogId,
+    /// The new log start offset.
+    pub start_offset: i64,
+    /// When the records were deleted, in µs of simulation time.
+    pub at: u64,
 }
 
 /// Records lost in a power failure because of a dropped fsync, that is, an fsync that the disk reported as successful
@@ -167,6 +180,12 @@ impl Circumstances {
     pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
         self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
             || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
+    }
+
+    /// Returns whether retention had deleted the record at `offset` from some replica by the time `at`.
+    #[must_use]
+    pub fn has_expired(&self, tp: &Tp, offset: i64, at: u64) -> bool {
+        self.expirations.iter().any(|it| tp.may_be(it.log) && offset < it.start_offset && it.at <= at)
     }
 
     /// Returns whether the response may have come from a broker that had just started, and did not know `topic` yet.

@@ -12,14 +12,13 @@ const MIN_SEEDS: u64 = 40;
 const LONG_SWEEP_SEEDS: u64 = 400;
 /// Each checker's limit for [`Excuse::LeaderChange`] in a long sweep, in percent. A checker that is not listed may not
 /// use that excuse.
-const LEADER_CHANGE_LIMITS: [(&str, f64); 13] = [
+const LEADER_CHANGE_LIMITS: [(&str, f64); 12] = [
     ("stale-end", 2.0),
     ("watermark-regress", 2.0),
     ("lost-commit", 2.0),
     ("double-owner", 0.2),
     ("resurrected", 2.0),
     ("double-acquire", 0.5),
-    ("timestamp-lookup", 2.0),
     ("lost-acknowledgement", 0.1),
     ("start-offset-regress", 0.1),
     ("epoch-regress", 2.0),

@@ -29,6 +29,7 @@ impl Simulation {
         circumstances.reassigned.extend(&self.metadata.moves);
         circumstances.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();
         circumstances.deleted_replicas = self.machines.iter().flat_map(|it| it.deleted_replicas.clone()).collect();
+        circumstances.expirations = self.machines.iter().flat_map(|it| it.expirations.clone()).collect();
         circumstances.max_clock_error_ms = max_clock_error_ms;
         self.count_rare_exemptions();
 

@@ -7,11 +7,11 @@ use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId, Mov
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;
 use super::{Machine, OpenedLog};
-use crate::history::Excuse;
+use crate::history::{Excuse, Expiration};
 
 impl Machine {
     /// Executes a disk job, and returns its report if it has one.
-    pub(super) fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
+    pub(super) fn execute(&mut self, now: u64, mut job: DiskJob) -> Option<DiskReport> {
         let requested = job.clone();
         if self.plan.transactions.is_some() || self.plan.has_bucket() {
             self.batches.on_job(&job);
@@ -34,7 +34,7 @@ impl Machine {
             LogAliases::restore(&mut report, original);
         }
 
-        self.track_report(&requested, &report);
+        self.track_report(now, &requested, &report);
         self.batches.on_report(&report);
 
         if self.plan.tiering().is_some() {
@@ -76,7 +76,7 @@ impl Machine {
     }
 
     /// Updates each log's offsets from a report, and checks recovery when a log is first opened.
-    fn track_report(&mut self, job: &DiskJob, report: &DiskReport) {
+    fn track_report(&mut self, now: u64, job: &DiskJob, report: &DiskReport) {
         let Some(process) = &mut self.process else { return };
         match (job, report) {
             (DiskJob::Open(open), DiskReport::Opened(log, Ok(state))) => {
@@ -106,6 +106,7 @@ impl Machine {
             }
             (DiskJob::RebuildMetadataLog(rebuild), DiskReport::MetadataLogRebuilt(state)) => {
                 self.track_report(
+                    now,
                     &DiskJob::Open(rebuild.open.clone()),
                     &DiskReport::Opened(LogId::METADATA, state.clone()),
                 );
@@ -151,12 +152,18 @@ impl Machine {
                     // This is how a leader applies retention to remote records.
                     if opened.start < opened.local_start {
                         note_retention(self.retention_ends.entry(*log).or_default(), opened);
+                        self.expirations.push(Expiration { log: *log, start_offset: start.get(), at: now });
                     }
                     opened.start = *start;
                 }
             }
             (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
                 if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
+                    if pass.log_start_offset > opened.start {
+                        let start_offset = pass.log_start_offset.get();
+                        self.expirations.push(Expiration { log: *log, start_offset, at: now });
+                    }
+
                     opened.start = pass.log_start_offset;
                     opened.local_start = pass.local_log_start_offset;
                     note_retention(self.retention_ends.entry(*log).or_default(), opened);

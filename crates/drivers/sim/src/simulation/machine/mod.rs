@@ -60,7 +60,7 @@ use super::dump::Unflushed;
 use super::plan::Plan;
 use super::{InjectedBug, Observation, dump};
 use crate::checkers::Anomaly;
-use crate::history::Exemptions;
+use crate::history::{Exemptions, Expiration};
 use crate::random::Random;
 
 /// Interval of storage housekeeping, in µs.
@@ -213,6 +213,7 @@ pub(crate) struct Machine {
     /// The highest end offset and the most uncommitted offsets that each log had when retention was applied, across
     /// incarnations.
     retention_ends: OrdMap<LogId, (Offset, i64)>,
+    pub(super) expirations: Vec<Expiration>,
     /// The logs that were emptied, each with the offset at which it restarted.
     pub(super) resets: Vec<(LogId, i64)>,
     /// The logs that the node deleted, each with this machine's index and the time.
@@ -270,6 +271,7 @@ impl Machine {
             remote: RemoteHistory::default(),
             truncations: Vec::new(),
             retention_ends: OrdMap::new(),
+            expirations: Vec::new(),
             resets: Vec::new(),
             deleted_replicas: Vec::new(),
             backlog_read_at: OrdMap::new(),
@@ -480,7 +482,9 @@ impl Machine {
         };
 
         match task {
-            Task::Job(job) => self.execute(*job).into_iter().for_each(|it| self.schedule_report(now, Input::Disk(it))),
+            Task::Job(job) => {
+                self.execute(now, *job).into_iter().for_each(|it| self.schedule_report(now, Input::Disk(it)))
+            }
             Task::Queue(owner) => self.run_queue(now, epoch_ms, owner),
             Task::Flush(group, reports) => self.run_flush(now, epoch_ms, group, reports),
             Task::Check(checks, tier) => self.run_checks(now, epoch_ms, *checks, tier),

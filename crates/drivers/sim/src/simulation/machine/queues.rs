@@ -61,7 +61,8 @@ impl Machine {
                     }
                 }
                 Some(job) => {
-                    let has_report = self.execute(job).map(|report| owner.reports.push(Input::Disk(report))).is_some();
+                    let has_report =
+                        self.execute(now, job).map(|report| owner.reports.push(Input::Disk(report))).is_some();
                     if has_report {
                         return self.tasks.push((now + self.delays.between(5, 600), Task::Queue(owner)));
                     }
@@ -79,7 +80,7 @@ impl Machine {
     pub(super) fn run_flush(&mut self, now: u64, epoch_ms: i64, group: FlushGroup, reports: Vec<Input>) {
         self.step(now, epoch_ms, reports);
         let Some(requests) = self.process.as_mut().and_then(|process| process.flushes.next(group)) else { return };
-        let reports = requests.into_iter().filter_map(|(log, up_to)| self.execute(DiskJob::Flush(log, up_to)));
+        let reports = requests.into_iter().filter_map(|(log, up_to)| self.execute(now, DiskJob::Flush(log, up_to)));
         let reports = reports.map(Input::Disk).collect();
         self.schedule_flush(now, group, reports);
     }

@@ -7,16 +7,21 @@ use bytes::Bytes;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::{DeleteRecordsRequest, ElectLeadersRequest, ProduceRequest};
+use ottla_protocol::messages::{
+    DeleteRecordsRequest, ElectLeadersRequest, ListOffsetsRequest, ProduceRequest, ResponseBody,
+};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 use ottla_storage::CrashKind;
 
 use super::super::network::Fault;
 use super::{Plan, Simulation};
-use crate::history::{MachineFault, OpKind, Outcome};
+use crate::history::{MachineFault, OpKind, Operation, Outcome, Tp};
 use crate::simulation::PlannedTopic;
 use crate::simulation::host::Host;
+use crate::simulation::machine::ADMIN;
+use crate::simulation::probes::Purpose;
 
 pub(super) const SECOND_US: u64 = 1_000_000;
 pub(super) const MACHINES: usize = 3;
@@ -434,6 +439,45 @@ fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
         sim.await_convergence();
         assert_eq!(sim.anomalies, []);
     }
+}
+
+#[test]
+fn a_lookup_by_timestamp_skips_expired_records_that_a_failover_brings_back() {
+    let mut plan = Simulation::loaded_plan(0, MACHINES, MACHINES);
+    plan.topics[0].configs.extend([("retention.ms", "600000".to_owned()), ("segment.ms", "100".to_owned())]);
+    let mut sim = Simulation::under_plan(0, plan);
+    let log = sim.log();
+    let leader = sim.leader().unwrap();
+
+    // Only the leader finds the records expired, and its followers do not hear of that.
+    sim.isolate(leader, 4 * SECOND_US);
+    sim.machines[leader].set_clock_error(sim.now, 1_800_000);
+    sim.run_until("the leader deletes records", |sim| sim.machines[leader].start_of(log) > Some(Offset::ZERO));
+
+    let invoked = sim.now;
+    let partitions = vec![ListOffsetsPartition { timestamp: 1, ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: "topic-0".into(), partitions, ..Default::default() }];
+    sim.probes.responses.clear();
+    let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    sim.probe(leader, ADMIN, Purpose::Script, 7, &request.into());
+    let ResponseBody::ListOffsets(response) = sim.await_response() else { unreachable!() };
+    let found = &response.topics[0].partitions[0];
+    assert!(found.offset > 0 && sim.leader() == Some(leader), "{found:?}");
+
+    let tp = Tp { topic: "topic-0".into(), partition: 0, id: Some(log.topic_id) };
+    let kind = OpKind::OffsetForTime { tp, timestamp: 1, found: Some((found.offset, found.timestamp)) };
+    let lookup =
+        Operation { process: 10, invoked, completed: sim.now, outcome: Outcome::Ok, error: None, server: None, kind };
+    sim.history.operations.push(lookup);
+
+    sim.correct_clocks();
+    sim.crash(leader);
+    sim.empty_disk(leader);
+    sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
+    sim.boot_in(leader, 1);
+    sim.run_until("all replicas are in sync", |sim| sim.is_healthy() && sim.isr_size() == MACHINES);
+    assert!(sim.machines.iter().all(|machine| machine.start_of(log) == Some(Offset::ZERO)));
+    sim.finish_and_verify();
 }
 
 #[test]
