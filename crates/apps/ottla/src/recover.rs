@@ -121,7 +121,11 @@ fn print_plan(node: NodeId, plan: &Plan) -> io::Result<()> {
     if !plan.endangered.is_empty() {
         let names = Vec::from_iter(plan.endangered.iter().map(|name| format!("{}-{}", name.topic, name.partition)));
         let count = plural(names.len(), "partition");
-        writeln!(out, "- Records of {count} whose in-sync replicas are all lost: {}.", abbreviate(&names))?;
+        writeln!(
+            out,
+            "- Records of {count} with no remaining replica that is known to be complete: {}.",
+            abbreviate(&names)
+        )?;
     }
     if !plan.unchecked.is_empty() {
         writeln!(

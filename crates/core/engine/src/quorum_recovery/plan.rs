@@ -11,7 +11,7 @@ use ottla_protocol::messages::{MetadataRecord, PartitionRecord, ProducerIdsRecor
 
 use super::refusal::Refusal;
 use super::survivor::Survivor;
-use crate::metadata::{Image, NO_LEADER};
+use crate::metadata::{Image, NO_LEADER, Partition};
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::VersionedRecord;
 use crate::quorum::raft::state_file::QuorumState;
@@ -50,7 +50,7 @@ pub struct Plan {
     pub is_secured: bool,
     /// The nodes that are not lost, but whose logs could not be compared with the survivor's.
     pub unchecked: Vec<NodeId>,
-    /// The partitions that have no replica outside the lost nodes that is known to be complete.
+    /// The partitions that lose a replica, and keep none that is known to be complete.
     pub endangered: Vec<PartitionName>,
     /// The id of `snapshot`.
     pub snapshot_id: SnapshotId,
@@ -185,15 +185,20 @@ fn endangered_partitions(image: &Image, lost: &OrdSet<NodeId>) -> Vec<PartitionN
     let mut endangered = Vec::new();
     for topic in image.topics.iter() {
         for (id, partition) in topic.iter() {
-            let mut complete =
-                partition.isr.iter().chain(&partition.eligible_leader_replicas).chain(&partition.last_known_elr);
-            if complete.all(|node| lost.contains(node)) {
+            if is_endangered(partition, lost) {
                 endangered.push(PartitionName { topic: topic.name.clone(), partition: id });
             }
         }
     }
 
     endangered
+}
+
+/// The last known ELR does not count as complete: its replicas have crashed, and may have lost records (KIP-966).
+fn is_endangered(partition: &Partition, lost: &OrdSet<NodeId>) -> bool {
+    let has_lost_replica = partition.replicas.iter().any(|node| lost.contains(node));
+    let mut complete = partition.isr.iter().chain(&partition.eligible_leader_replicas);
+    has_lost_replica && complete.all(|node| lost.contains(node))
 }
 
 /// Returns the survivor's metadata, beyond the epochs and producer ids that the lost voters may have issued. Replicas

@@ -217,3 +217,30 @@ fn a_running_broker_stops_instead_of_deleting_a_replica_that_the_recovery_has_un
     };
     assert_eq!([load(3, false), load(3, true), load(BROKER, true)], [true, false, true]);
 }
+
+#[test]
+fn a_partition_is_endangered_unless_a_remaining_replica_is_known_to_be_complete() {
+    let is_endangered = |replicas: &[i32], isr: &[i32], elr: &[i32], last_known_elr: &[i32]| {
+        let record = PartitionRecord {
+            topic_id: ORDERS,
+            partition_id: 2,
+            replicas: replicas.to_vec(),
+            directories: vec![Uuid::ZERO; replicas.len()],
+            leader: isr.first().copied().unwrap_or(-1),
+            isr: isr.to_vec(),
+            eligible_leader_replicas: Some(elr.to_vec()),
+            last_known_elr: Some(last_known_elr.to_vec()),
+            ..Default::default()
+        };
+        let stored = StoredMetadata { batches: vec![batch(100, record.into())], ..files(3) };
+        let plan = plan_for(&read(&stored, None).unwrap(), &[], &[2, 3]).unwrap();
+        plan.endangered.iter().any(|name| name.partition.get() == 2)
+    };
+
+    assert!(!is_endangered(&[1, 2, 3], &[1, 2], &[], &[]));
+    assert!(!is_endangered(&[1, 2, 3], &[2], &[1], &[]));
+    assert!(is_endangered(&[1, 2, 3], &[2], &[3], &[]));
+    assert!(is_endangered(&[1, 2, 3], &[2], &[], &[1]), "node 1 has crashed, and may have lost records");
+    assert!(is_endangered(&[1, 2, 3], &[], &[], &[1, 2]), "only node 2 may have had them all");
+    assert!(!is_endangered(&[1], &[], &[], &[1]), "no replica is lost");
+}
