@@ -41,7 +41,9 @@ class Sample:
         producer = Producer(self.properties | {"enable.idempotence": True, "linger.ms": 0})
         reports = []
         for value in values:
-            producer.produce(self.topic, value, key=value[:12], on_delivery=lambda *report: reports.append(report))
+            producer.produce(
+                self.topic, value, key=value[:12], partition=0, on_delivery=lambda *report: reports.append(report)
+            )
             assert producer.flush(TIMEOUT) == 0, f"{self.topic} does not acknowledge a write"
 
             error, message = reports.pop()

@@ -27,16 +27,16 @@ class Store:
             "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
         }
 
-    def tiered_sample(self, topic):
+    def tiered_sample(self, topic, replicas=(1,)):
         """Returns a sample whose first two segments are only in the store."""
-        sample = Sample(self.drill, topic, configs=TIERED)
-
-        def local_start():
-            described = json.loads(self.drill.cluster.ottla("topic", "describe", topic, "--output", "json"))
-            return described["items"][0]["partitions"][0].get("local_log_start_offset") or 0
-
-        wait_until(lambda: local_start() >= 6, f"{topic} is not tiered", interval=0.2)
+        sample = Sample(self.drill, topic, replicas, configs=TIERED)
+        wait_until(lambda: self.local_start(topic) >= 6, f"{topic} is not tiered", interval=0.2)
         return sample
+
+    def local_start(self, topic):
+        """Returns the offset below which the records of a topic's first partition are only in the store."""
+        described = json.loads(self.drill.cluster.ottla("topic", "describe", topic, "--output", "json"))
+        return described["items"][0]["partitions"][0].get("local_log_start_offset") or 0
 
     def segments(self, topic):
         """Returns the objects with a topic's tiered batches, in offset order."""

@@ -1,6 +1,7 @@
 """The remedies for tiered storage and backups."""
 
 import contextlib
+import re
 
 import pytest
 
@@ -84,6 +85,9 @@ def test_remote_segment_is_lost_for_good(drill, store):
     cluster = drill.start(1, store.settings(backup_interval_ms=0))
     events = store.tiered_sample("events")
     lost, following, *_ = store.segments("events")
+    cluster.ottla("topic", "add-partitions", "events", "--add", 1, "--yes")
+    intact = ["a", "b", "c", "d"]
+    cluster.ottla("produce", "events", *intact, "--partition", 1)
 
     lost.unlink()
     # The broker could otherwise serve the records from its cache.
@@ -91,12 +95,14 @@ def test_remote_segment_is_lost_for_good(drill, store):
     with contextlib.closing(events.consumer()):
         problem = drill.expect("tiering_failing", saying=lost.stem)
 
-    def trim():
-        cluster.ottla("topic", "trim", "events", "--before", int(following.name.split("-")[0]), "--yes")
+    def trim(command):
+        cluster.ottla(*command.split(), "--before", int(following.name.split("-")[0]), "--yes")
 
-    drill.follow(problem, ALTERNATIVE, ("`ottla topic trim`.* at the start of the next object's name", trim))
+    advice = "`ottla (topic trim .*) --before OFFSET`.* at the start of the next object's name"
+    drill.follow(problem, ALTERNATIVE, (advice, trim))
     drill.expect_cleared()
 
+    assert cluster.ottla("consume", "events", "--partition", 1, "--exit-at-end", "--quiet").split() == intact
     events.give_up(range(3))
     events.verify()
 
@@ -116,6 +122,32 @@ def test_backup_has_lost_an_object(drill, store):
 
     drill.follow(problem, ("Fix that cause", lambda: version.rename(segment)), RUN)
     drill.expect_cleared()
+    events.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.provokes("backup_overdue")
+def test_backup_has_lost_an_object_for_good(drill, store):
+    cluster = drill.start(1, store.settings())
+    events = store.tiered_sample("events")
+    lost = store.segments("events")[0]
+    cluster.ottla("topic", "add-partitions", "events", "--add", 1, "--yes")
+    intact = ["a", "b", "c", "d"]
+    cluster.ottla("produce", "events", *intact, "--partition", 1)
+    back_up(cluster)
+
+    lost.unlink()
+    with pytest.raises(HarnessError, match="the backup is failing"):
+        back_up(cluster)
+    problem = drill.expect("backup_overdue", saying=f"{lost.name} has disappeared")
+    trim = re.search("`ottla (topic trim .*)`", problem["sentence"])
+    assert trim, problem["sentence"]
+
+    drill.follow(problem, ("Fix that cause", lambda: cluster.ottla(*trim[1].split(), "--yes")), RUN)
+    drill.expect_cleared()
+
+    assert cluster.ottla("consume", "events", "--partition", 1, "--exit-at-end", "--quiet").split() == intact
+    events.give_up(range(3))
     events.verify()
 
 

@@ -9,6 +9,7 @@ import pytest
 from harness import brokers
 from harness.remedies.drill import ALTERNATIVE, RUN
 from harness.remedies.nodes import DrillCluster
+from harness.remedies.store import Store
 
 pytestmark = [pytest.mark.remedies, pytest.mark.soak]
 EXIT_NOT_FOUND = 3
@@ -108,7 +109,7 @@ def test_all_replicas_of_a_partition_are_lost(drill):
     assert recover(survivor, "--lost", "2,3", "--yes")[0] == 0
     survivor.start()
     rejoin(cluster, lost)
-    drill.expect("offline_replicas", saying="pair-0.*partition elect --unclean")
+    drill.expect("offline_replicas", saying="pair-0.*partition elect pair --partition 0 --unclean")
 
     cluster.await_state(lambda: None if voters(cluster) == [1, 2, 3] else "a voter is missing")
     cluster.ottla("partition", "elect", "pair", "--partition", 0, "--unclean", "--yes")
@@ -117,6 +118,67 @@ def test_all_replicas_of_a_partition_are_lost(drill):
     problem = drill.expect("lost_records", saying="not in sync was elected: pair-0 from offset 0")
     drill.follow(problem, ("send the records again", lambda: cluster.ottla("produce", "pair", "again")), RUN)
     drill.expect_cleared()
+
+
+def elect_as_advised(drill, problem):
+    """Runs the command in the sentence of a problem, which must affect only one partition."""
+    advised = re.search(r"`(ottla partition elect \S+ --partition \d+ --unclean)`", problem["sentence"])
+    assert advised and "delete" not in problem["sentence"], problem["sentence"]
+    drill.run(f"{advised[1]} --bootstrap {drill.cluster.bootstrap}")
+
+
+def acknowledge_loss(drill):
+    problem = drill.expect("lost_records", saying="not in sync was elected")
+    drill.follow(problem, ("send the records again", lambda: None), RUN)
+
+
+@pytest.mark.provokes("offline_replicas", "backup_overdue", "lost_records")
+def test_one_partition_has_lost_its_only_replica(drill):
+    cluster = drill.start(3, Store(drill).settings(backup_interval_ms=3000))
+    node = cluster.nodes[2]
+    cluster.ottla("topic", "create", "orders", "--partitions", 2, "--replication-factor", 1)
+    for partition, (broker, value) in enumerate([(1, "intact"), (3, "lost")]):
+        cluster.ottla("partition", "move", "orders", "--partition", partition, "--to", broker, "--yes")
+        cluster.ottla("produce", "orders", value, "--partition", partition)
+    cluster.ottla("backup", "now", "--max-wait", "100s")
+
+    lose_disks([node])
+    node.start()
+    overdue = drill.expect("backup_overdue", saying="orders-1 has no leader")
+    assert "elect orders --partition 1 --unclean" in overdue["sentence"] and "delete" not in overdue["sentence"]
+    problem = drill.expect("offline_replicas", saying="orders-1")
+
+    def restore_and_elect():
+        assert "ottla restore --topic orders --as NEW" in problem["sentence"]
+        cluster.ottla("restore", "--topic", "orders", "--as", "copy")
+        elect_as_advised(drill, problem)
+
+    drill.follow(problem, ("Fix that cause", restore_and_elect))
+    acknowledge_loss(drill)
+    drill.expect_cleared()
+
+    cluster.ottla("produce", "orders", "new", "--partition", 1)
+    assert sorted(cluster.ottla("consume", "orders", "--exit-at-end", "--quiet").split()) == ["intact", "new"]
+    assert sorted(cluster.ottla("consume", "copy", "--exit-at-end", "--quiet").split()) == ["intact", "lost"]
+
+
+@pytest.mark.provokes("offline_replicas")
+def test_tiered_partition_has_lost_its_only_replica(drill):
+    store = Store(drill)
+    cluster = drill.start(3, store.settings(backup_interval_ms=0))
+    node = cluster.nodes[2]
+    events = store.tiered_sample("events", replicas=[3])
+    uploaded_end = store.local_start("events")
+
+    lose_disks([node])
+    node.start()
+    problem = drill.expect("offline_replicas", saying="events-0.*remote records")
+    drill.follow(problem, ("Fix that cause", lambda: elect_as_advised(drill, problem)))
+    acknowledge_loss(drill)
+    drill.expect_cleared()
+
+    kept = cluster.ottla("consume", "events", "--exit-at-end", "--quiet").encode().split()
+    assert len(kept) >= uploaded_end and kept == list(events.acknowledged.values())[: len(kept)]
 
 
 def test_voters_that_were_given_up_return_with_later_metadata(drill):

@@ -156,7 +156,10 @@ fn check_risks(layout: &Layout, broker: i32) -> Result<(), Error> {
             let offline = Vec::from_iter(indexes.iter().map(|index| name_of(&layout.inner.partitions[*index])));
             Err(Rejection::new(Failure::Unsafe, format!("removing broker {broker} could lose records"))
                 .why(format!("it has replicas of partitions without a leader: {}", abbreviate(&offline)))
-                .hint("start their brokers, or give up the records with `ottla partition elect --unclean`")
+                .hint(
+                    "start their brokers, or give up the records of each with `ottla partition elect TOPIC \
+                     --partition N --unclean`",
+                )
                 .into())
         }
     }

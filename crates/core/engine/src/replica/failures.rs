@@ -8,12 +8,18 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, PartitionName};
 use ottla_protocol::log::{StorageError, StorageErrorKind};
 
 use super::Replica;
 use super::state::acks::Completion;
 use crate::interface::event::{Cause, EventKind, Events};
+
+/// Returns the command that gives up what the lost replicas of one partition had. Without `--partition`, it would also
+/// cut short the topic's other offline partitions, whose replicas may return.
+pub(crate) fn unclean_election_command(name: &PartitionName) -> String {
+    format!("`ottla partition elect {} --partition {} --unclean`", name.topic, name.partition)
+}
 
 impl Replica {
     /// Takes the replica offline and fails all unacknowledged appends.
@@ -57,15 +63,21 @@ impl Replica {
 
     /// Takes the replica offline because the broker has restarted without its log directory.
     pub(crate) fn on_log_dir_missing(&mut self, error: &StorageError, events: &mut Events<'_>) {
-        let otherwise = if self.replica_count() > 1 {
-            "the log will be replicated again once another replica becomes the leader. If all of them are lost, `ottla \
-             partition elect --unclean` continues without their records"
-        } else if self.is_tiered() {
-            "move the partition and force an election, to continue after its remote records"
+        let other_replicas = if self.replica_count() > 1 {
+            "the log will be replicated again once another replica becomes the leader. If all of them are lost, "
         } else {
-            "restore any backup to another directory, and then delete the topic to continue without its records"
+            ""
         };
-        self.fail(Cause::Storage, &format!("{}. Otherwise {otherwise}", error.detail), &mut Vec::new(), events);
+        let outcome = if self.is_tiered() { "after its remote records" } else { "without its records" };
+
+        let reason = format!(
+            "{}. Otherwise {other_replicas}{} lets the partition continue {outcome}. If there is a backup, first \
+             copy the topic with `ottla restore --topic {} --as NEW`",
+            error.detail,
+            unclean_election_command(&self.name),
+            self.name.topic
+        );
+        self.fail(Cause::Storage, &reason, &mut Vec::new(), events);
     }
 
     /// Returns a description of the violation if the offsets are out of order (see docs/internals/simulator.md). This

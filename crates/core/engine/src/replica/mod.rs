@@ -69,6 +69,7 @@ use crate::metadata::HostedPartition;
 use crate::primitives::time::{Mono, Now};
 
 pub(crate) use append::Append;
+pub(crate) use failures::unclean_election_command;
 pub(crate) use following::FetchPosition;
 pub(crate) use leading::IsrProposal;
 pub(crate) use opening::DiskFull;

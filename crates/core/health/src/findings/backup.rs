@@ -101,10 +101,11 @@ impl Finding for TieringFailing {
             "Fix that cause; the broker keeps trying. Put a missing or damaged object back from the bucket's \
              versions.",
         )
-        .then(
-            "If it is lost for good, give up its records and all earlier ones with `ottla topic trim`. The first \
-             offset to keep is at the start of the next object's name.",
-        )
+        .then(format!(
+            "If it is lost for good, give up its records and all earlier ones with `ottla topic trim {} --partition {} \
+             --before OFFSET`. The first offset to keep is at the start of the next object's name.",
+            self.replica.name.topic, self.replica.name.partition
+        ))
     }
 
     fn explained_by(&self) -> Vec<Component> {

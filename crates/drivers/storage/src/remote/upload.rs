@@ -76,8 +76,8 @@ impl RemoteStorage {
             if self.bucket.get(&manifest, Some(0..1)).await?.is_none() {
                 let reason = format!(
                     "broker {} has uploaded it, but the store of broker {} does not have it. Check that \
-                     ottla.remote.storage.url names the same store on both. If it is lost, delete the records before \
-                     offset {}",
+                     ottla.remote.storage.url names the same store on both. If it is lost, trim only this partition \
+                     before offset {}",
                     segment.broker, self.config.node_id, segment.offsets.end
                 );
                 return Err(damaged(&manifest, reason));
@@ -101,7 +101,7 @@ impl RemoteStorage {
 
         let reason = format!(
             "it is missing, like all other segments of the partition. Check ottla.remote.storage.url. If they are \
-             lost, delete the records before offset {}",
+             lost, trim only this partition before offset {}",
             segment.offsets.end
         );
         Err(damaged(&manifest, reason))

@@ -429,7 +429,7 @@ impl Remote {
                 let last = gap.end.get() - 1;
                 let reason = format!(
                     "offsets {first} to {last} are neither on this broker nor in a remote segment that is listed in \
-                     __remote_log_metadata. To give them up, delete the records before offset {}",
+                     __remote_log_metadata. To give them up, trim only this partition before offset {}",
                     gap.end
                 );
                 self.health.fail(log, Operation::Lineage, &reason, replicas, cx);

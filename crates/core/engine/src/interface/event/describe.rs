@@ -38,9 +38,10 @@ const UNDER_MIN_ISR: &str =
 const RECOVERY_WAITING: &str = "an unavailable replica may hold committed records that the others lack. Start its \
      broker, and check that the controller can reach its inter-broker listener. If at least half of the replicas have \
      reported and one of them was in sync, the best log is elected after ottla.unclean.recovery.timeout.ms. To elect \
-     it now and accept data loss, run `ottla partition elect --unclean` for the partition";
+     it now and accept data loss, run `ottla partition elect TOPIC --partition N --unclean`";
 const RECOVERY_DISPUTED: &str = "the replicas' logs have diverged, and nothing shows which has the committed records. \
-     If a disk was restored from a backup, stop its broker first. Then run `ottla partition elect --unclean TOPIC`";
+     If a disk was restored from a backup, stop its broker first. Then run \
+     `ottla partition elect TOPIC --partition N --unclean`";
 const NO_ACTIVE_CONTROLLER: &str = "a majority of the controllers is down or unreachable. Existing leaders keep \
      running, but topics and ISRs cannot change and failed leaders are not replaced. Start the missing voters; a \
      new cluster needs all of controller.quorum.voters for its first election. If most voters have lost their disks, \

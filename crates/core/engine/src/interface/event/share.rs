@@ -78,12 +78,13 @@ impl ShareChange {
             Self::Ahead { end_offset, log_end_offset } => {
                 visit("offset", FieldValue::Integer(end_offset.get()));
                 visit("log_end_offset", FieldValue::Integer(log_end_offset.get()));
-                "the group is ahead of the log, and may skip new records below this offset; reset its offsets"
+                "the group is ahead of the log, and may skip new records below this offset; reset its offset in this \
+                 partition"
             }
             Self::StateFailed { code } => {
                 visit("code", FieldValue::Text(code.name()));
                 if *code == ErrorCode::InvalidRequest {
-                    "the group has no state for this partition; stop its members, and reset its offsets"
+                    "the group has no state for this partition; stop its members, and reset its offset there"
                 } else {
                     "no records are delivered until the share coordinator responds; check the partitions of \
                      __share_group_state"

@@ -34,8 +34,8 @@ impl Findings {
             let log = catalog.logs.get(key)?;
             let segment = log.copy.current.segments.iter().find(|segment| segment.stem == *stem)?;
             Some(format!(
-                "{object} has disappeared. Put it back and run ottla backup now, or give up the records of {}-{} \
-                 before offset {} with ottla topic trim",
+                "{object} has disappeared. Put it back and run ottla backup now, or give up its records and all \
+                 earlier ones with `ottla topic trim {} --partition {} --before {}`",
                 log.topic, key.0.partition, segment.end
             ))
         })

@@ -18,6 +18,7 @@ use super::{interval_ms, is_first_broker};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::Context;
 use crate::primitives::time::Mono;
+use crate::replica::unclean_election_command;
 
 /// After this many failures in a row, a broker that has never backed anything up, or that has a deleted topic to
 /// upload, reports that without waiting for the interval.
@@ -332,10 +333,11 @@ fn waiting_for_partition(log: LogId, cx: &Context<'_>) -> BackupProblem {
         return waiting_for(&[id], &format!("broker {id} has not finished copying {topic}-{partition}"));
     }
 
+    let name = PartitionName { topic: topic.into(), partition };
     let reason = format!(
         "{topic}-{partition} has no leader, which also holds back the offsets of all groups. Start one of its \
-         replicas, or delete the topic"
+         replicas. If they are lost for good, give up their records with {}",
+        unclean_election_command(&name)
     );
-    let name = PartitionName { topic: topic.into(), partition };
     BackupProblem { reason: reason.into(), awaited: Some(Awaited::Leader(name)) }
 }
