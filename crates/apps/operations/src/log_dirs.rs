@@ -102,7 +102,9 @@ pub fn find<'a>(dirs: &'a [LogDir], path: &str) -> Result<&'a LogDir, Error> {
     }
 
     let rejection = Rejection::new(Failure::Conflict, format!("{path} has failed"));
-    Err(rejection.hint("remove it from log.dirs and restart the broker, which then copies the replicas again").into())
+    let hint = "repair it, and restart the broker. If it is lost, remove it from log.dirs: the broker then copies the \
+                partitions that have another replica";
+    Err(rejection.hint(hint).into())
 }
 
 /// Plans to move the `selected` replicas out of `source`, each to the open directory with the most space, or to `only`.

@@ -64,7 +64,7 @@ pub(super) fn explain(problem: &Problem, phase: Phase) -> String {
 
     let preparation = match failure {
         Failure::OldFormat { .. } => {
-            "Delete those records in the source, or restart the mirror with --exclude-topic. Then"
+            "Restart the mirror with --exclude-topic, or delete those records in the source. Then"
         }
         Failure::OvertakenByCompaction { .. } => {
             "If a whole copy takes that long, raise that config. To copy it again,"

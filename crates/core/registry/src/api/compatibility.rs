@@ -112,8 +112,8 @@ fn compare(
     for version in in_group.take(if level.is_transitive() { usize::MAX } else { 1 }) {
         let failure = |reason: String| {
             ApiError::invalid_schema(format!(
-                "it cannot be compared with version {}: {reason}. Delete that version, or set the compatibility \
-                 level to NONE",
+                "it cannot be compared with version {}: {reason}. Set the subject's compatibility level to NONE \
+                 while you register the schema, or delete that version",
                 version.number
             ))
         };

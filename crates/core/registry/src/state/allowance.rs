@@ -33,8 +33,8 @@ impl Allowance {
 
         Err(format!(
             "the request needs to parse more than {MAX_PARSED_BYTES} bytes of schemas and their references. Try again, \
-             because a search resumes where it stopped. If the error persists, delete old versions, use a level that \
-             is not transitive, or name the subject's context"
+             because a search resumes where it stopped. If the error persists, name the subject's context, use a level \
+             that is not transitive, or delete old versions"
         ))
     }
 }

@@ -66,7 +66,7 @@ pub(crate) fn read_runs(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<Or
         let reason = format!(
             "{} was left by a crash, but another program (possibly Apache Kafka) has since used this log directory \
              and shut down cleanly. Replaying the journal would overwrite newer records. To start without the \
-             journal, remove it",
+             journal, move it out of the log directory",
             path.display()
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
@@ -120,7 +120,8 @@ fn read_areas(journal: &dyn DiskFile, path: &Path) -> io::Result<Vec<Area>> {
     let layout = if read == header.len() { Layout::parse(&header) } else { None };
     let Some(layout) = layout else {
         let reason = format!(
-            "{} is corrupt and may hold the only copy of some records. To start without those records, remove it",
+            "{} is corrupt and may hold the only copy of some records. To start without those records, move it out \
+             of the log directory",
             path.display()
         );
         return Err(io::Error::new(io::ErrorKind::InvalidData, reason));

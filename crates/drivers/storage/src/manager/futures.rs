@@ -66,7 +66,7 @@ impl LogManager {
 
         let detail = format!(
             "{} is an incomplete copy of a log whose directory is not in log.dirs: add that directory to log.dirs if \
-             it still exists, or remove the copy to continue with an empty log",
+             it still exists, or move the copy out of its log directory to continue with an empty log",
             log_dir.path.join(&future.name).display()
         );
         Err(StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail })

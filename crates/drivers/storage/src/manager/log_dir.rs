@@ -128,8 +128,8 @@ impl LogDir {
         let quorum_state =
             path.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0))).join(names::QUORUM_STATE);
         if found.is_none() && disk.file_len(&quorum_state).is_ok() {
-            let reason = "has a metadata log but no meta.properties: restore that file, or empty the directory to \
-                 start without its data";
+            let reason = "has a metadata log but no meta.properties: restore that file, or use another, empty \
+                 directory to start without its data";
             return Err(fatal(reason.to_owned()));
         }
 

@@ -349,7 +349,7 @@ impl LogManager {
 
         let detail = format!(
             "cannot create {}: the file system ignores case, and another topic's name differs from {topic} only in \
-             case. Delete this topic and choose a different name",
+             case. Delete the topic {topic}, and choose a different name",
             path.display()
         );
         Err(StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail })
@@ -359,7 +359,7 @@ impl LogManager {
 fn unidentified(dir: &Path, open: &LogOpen) -> StorageError {
     let reason = format!(
         "{} is missing or damaged. Unless the topic was re-created while this node was down, write the lines \
-         `version: 0` and `topic_id: {}` to that file. Otherwise remove the directory",
+         `version: 0` and `topic_id: {}` to that file. Otherwise move the directory out of its log directory",
         partition_metadata::NAME,
         open.log.topic_id
     );

@@ -316,7 +316,7 @@ fn corrupt_journal_is_reported_and_kept() {
     let path = harness.root.join("d0").join(JOURNAL);
     disk.flip_bit(&path, 9, 1).unwrap();
     let reason = harness.try_start_on(&["d0"]).unwrap_err().to_string();
-    assert!(reason.contains(JOURNAL) && reason.contains("remove it"), "{reason}");
+    assert!(reason.contains(JOURNAL) && reason.contains("move it out"), "{reason}");
     assert!(disk.open(&path, FileMode::Read).is_ok());
 }
 
@@ -331,7 +331,7 @@ fn journal_is_not_replayed_after_a_clean_shutdown_by_another_program() {
     let marker_file = disk.open(&harness.root.join("d0/.kafka_cleanshutdown"), FileMode::Create).unwrap();
     marker_file.write_at(0, &[std::io::IoSlice::new(b"{\"version\":0,\"brokerEpoch\":7}")]).unwrap();
     let reason = harness.try_start_on(&["d0"]).unwrap_err().to_string();
-    assert!(reason.contains("newer records") && reason.contains("remove it"), "{reason}");
+    assert!(reason.contains("newer records") && reason.contains("move it out"), "{reason}");
 }
 
 #[test]
