@@ -36,7 +36,7 @@ pub(crate) fn rejoin(mut sources: Sources, node: &NodeConfig, claim: &Claim) -> 
     tracing::warn!(
         cluster_id = claim.cluster_id,
         leader = %claim.leader,
-        "The data directory is empty, but this node is a voter of a running cluster; rejoining it"
+        "The data directory is empty, but this node is a member of a running cluster; rejoining it"
     );
     remove_provisional_id(&super::all_log_dirs(node)).context("cannot remove the unused cluster id")?;
 
@@ -115,7 +115,7 @@ pub(crate) async fn check_not_called(node: &NodeConfig) -> anyhow::Result<()> {
 fn second_cluster(node: &NodeConfig, cluster_id: &str) -> anyhow::Error {
     let dir = &node.metadata_log_dir;
     anyhow!(
-        "this node is a voter of the running cluster {cluster_id}, but {dir} holds a second cluster, which it created \
+        "this node is a member of the running cluster {cluster_id}, but {dir} holds a second cluster, which it created \
          after it had lost its disk. It serves no clients. To rejoin, move {dir} away and start the node again. To \
          read what clients have written to the second cluster, start the moved directory with --data DIR --port 0 \
          --http-port 0. If cluster {cluster_id} has nothing to do with this node, stop that cluster, and delete {}",

@@ -222,6 +222,20 @@ fn a_fourth_node_is_no_voter_and_a_chosen_single_replica_is_a_warning() {
 }
 
 #[test]
+fn the_first_node_also_rejoins_once_a_spare_has_taken_its_vote() {
+    let machines = Machines::new(false);
+    let first = machines.start(1);
+    let _others = [2, 3, 4].map(|machine| machines.start(machine));
+    machines.await_health(1);
+    machines.run(1, &["cluster", "voter", "remove", "1", "--yes"]);
+    machines.await_health(2);
+
+    machines.destroy(1, &first);
+    wait_until(|| machines.items(2, &["broker", "list"])[0]["state"] == "down");
+    machines.start(1).lines.expect("rejoining it");
+}
+
+#[test]
 fn a_node_starts_although_the_port_of_its_controller_is_taken() {
     let machines = Machines::new(false);
     let port: u16 = machines.ports[0][0].parse().unwrap();

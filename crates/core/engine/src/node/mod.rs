@@ -22,6 +22,7 @@ mod broker_requests;
 mod catch_up;
 mod cluster_listeners;
 mod connection_configs;
+mod controllers;
 mod envelope;
 mod health;
 mod leaderless;

@@ -5,7 +5,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
 use ottla_protocol::memory::PoolLimits;
 use ottla_protocol::messages::ResponseBody;
 
@@ -79,10 +78,7 @@ impl Node {
             self.raft.mark_registered();
         }
 
-        if self.static_config.has_implicit_controller {
-            self.raft.set_other_controllers(self.count_other_controllers());
-        }
-
+        self.report_controllers_to_quorum(io.now.mono);
         self.finish_voter_recovery(io);
         self.stop_if_removed(io);
         self.check_missing_controller(io);
@@ -97,12 +93,6 @@ impl Node {
         self.send_outbound(io);
         self.quorum_deadline = self.find_quorum_deadline();
         Ok(())
-    }
-
-    fn count_other_controllers(&self) -> usize {
-        let image = self.metadata.image();
-        let is_down = |node: &NodeId| image.brokers.get(node).is_some_and(|broker| broker.is_fenced);
-        image.controllers.keys().filter(|node| **node != self.config.node_id && !is_down(node)).count()
     }
 
     pub(super) fn find_quorum_deadline(&self) -> Option<Mono> {

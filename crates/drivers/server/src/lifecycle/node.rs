@@ -94,7 +94,7 @@ pub enum NodeError {
     #[error("another joining node took the same node id; restart this node to pick a new one")]
     IdTaken,
     /// The node has lost its disk, and the leader of its cluster has called it.
-    #[error("this node is a voter of cluster {}, whose leader is at {}", .0.cluster_id, .0.leader)]
+    #[error("this node is a member of cluster {}, whose leader is at {}", .0.cluster_id, .0.leader)]
     Claimed(Claim),
     /// The core or a disk did not shut down in time.
     #[error("shutdown timed out after {} s; the logs will be recovered on the next start", .0.as_secs())]
