@@ -71,7 +71,7 @@ fn crashed_disk() -> MemDisk {
     node.open(&open_request(false)).expect("a new log can be opened");
     for n in 0..BATCHES {
         let batch = PendingBatch { base_offset: Offset::new(2 * n), ..batch(n) };
-        let write = LogWrite { log: LOG, batches: vec![batch], now: Timestamp::new(1_000_000) };
+        let write = LogWrite::new(LOG, vec![batch], Timestamp::new(1_000_000));
         node.append(&write).expect("the disk has no faults");
     }
     disk.copy()

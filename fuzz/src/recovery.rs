@@ -65,7 +65,7 @@ pub fn run(input: &[u8]) {
     let epoch = second.state.derived.epochs().latest().unwrap_or(LeaderEpoch::new(0));
     let base_offset = second.state.log_end_offset;
     let batch = PendingBatch { base_offset, leader_epoch: epoch, ..batch(1) };
-    let write = LogWrite { log: LOG, batches: vec![batch], now: Timestamp::new(1_000_000) };
+    let write = LogWrite::new(LOG, vec![batch], Timestamp::new(1_000_000));
     node.append(&write).expect("a recovered log accepts appends");
     node.stop(1).expect("the disk has no faults");
     drop(node);
@@ -356,7 +356,7 @@ fn disks() -> Disks {
     let mut end = Offset::new(0);
     for n in 0..12 {
         let batch = PendingBatch { base_offset: end, ..if n % 5 == 4 { marker(n) } else { batch(n) } };
-        let write = LogWrite { log: LOG, batches: vec![batch], now: Timestamp::new(1_000_000) };
+        let write = LogWrite::new(LOG, vec![batch], Timestamp::new(1_000_000));
         end = node.append(&write).expect("the disk has no faults").log_end_offset;
         if n == 7 {
             node.flush(LOG, Offset::new(end.get() - 2)).expect("the disk has no faults");

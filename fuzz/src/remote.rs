@@ -90,7 +90,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
         offsets,
     });
     let written = written.into_iter().map(|it| PendingBatch { leader_epoch: LeaderEpoch::new(0), ..it }).collect();
-    logs.append(&LogWrite { log: LOG, batches: written, now }).expect("the disk has no faults");
+    logs.append(&LogWrite::new(LOG, written, now)).expect("the disk has no faults");
     logs.update_high_watermark(LOG, segment.offsets.end);
     execute(RemoteJob::Upload(Arc::clone(&segment), None)).expect("the segment matches the log");
     let record = segment.to_record(SegmentState::CopyStarted, segment.broker, now, Offset::ZERO, false);

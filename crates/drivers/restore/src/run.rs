@@ -270,7 +270,7 @@ impl Attempt<'_> {
 
             let batch = PendingBatch::parse(batch.build(), partition.end_offset, partition.leader_epoch);
             let batches = vec![batch.expect("the batch has just been built")];
-            partition.end_offset = logs.append(&LogWrite { log, batches, now: *now })?.log_end_offset;
+            partition.end_offset = logs.append(&LogWrite::new(log, batches, *now))?.log_end_offset;
             ends.insert(log, partition.end_offset);
         }
 

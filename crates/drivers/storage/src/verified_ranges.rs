@@ -38,8 +38,6 @@ pub(crate) struct Wanted {
     pub(crate) segment: SegmentVersion,
     /// Their positions in the file.
     pub(crate) bytes: Range<u64>,
-    /// Whether their transactions must be compared with the transaction indexes too.
-    pub(crate) with_transactions: bool,
     /// When the read was issued, in µs on a monotonic clock.
     pub(crate) now_us: u64,
 }
@@ -84,7 +82,6 @@ struct Key {
 #[derive(Debug, Clone, Copy)]
 struct Entry {
     start: u64,
-    with_transactions: bool,
     expires_us: u64,
     progress: Progress,
 }
@@ -168,8 +165,7 @@ impl State {
     fn range_at(&self, position: u64, wanted: &Wanted) -> Option<(u64, Progress)> {
         let first = Key { segment: wanted.segment, end: position + 1, number: 0 };
         for (key, entry) in self.entries.range(first..Key { end: u64::MAX, ..first }).take(MAX_CANDIDATES) {
-            let is_thorough = entry.with_transactions || !wanted.with_transactions;
-            if entry.start <= position && wanted.now_us < entry.expires_us && is_thorough {
+            if entry.start <= position && wanted.now_us < entry.expires_us {
                 return Some((key.end, entry.progress));
             }
         }
@@ -182,8 +178,7 @@ impl State {
 
         let key = Key { segment: wanted.segment, end: wanted.bytes.end, number: self.take_number() };
         let expires_us = wanted.now_us.saturating_add(u64::from(Verification::RECENT_MS) * 1000);
-        let with_transactions = wanted.with_transactions;
-        self.entries.insert(key, Entry { start, with_transactions, expires_us, progress: Progress::Running });
+        self.entries.insert(key, Entry { start, expires_us, progress: Progress::Running });
         self.order.push_back(key);
         key
     }
@@ -207,7 +202,7 @@ mod tests {
     use super::*;
 
     fn wanted(bytes: Range<u64>) -> Wanted {
-        Wanted { segment: SegmentVersion { id: 1, truncations: 0 }, bytes, with_transactions: false, now_us: 0 }
+        Wanted { segment: SegmentVersion { id: 1, truncations: 0 }, bytes, now_us: 0 }
     }
 
     fn end(position: u64) -> VerifiedEnd {

@@ -139,7 +139,7 @@ impl Replica {
         let verdict = self.tail.admit(&summary, check.marker(), end, state, cause).map_err(|error| error.code())?;
         if verdict == SequenceCheck::New {
             let batches = vec![PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch() }];
-            effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
+            effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(self.log, batches, now.wall))));
         }
 
         Ok(verdict)

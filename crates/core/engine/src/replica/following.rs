@@ -137,7 +137,7 @@ impl Replica {
         let cause = self.leader().map_or(Cause::Node, Cause::Leader);
         let has_transaction = pending.iter().any(|batch| batch.summary.is_transactional);
         self.tail.push(InFlight { base, end, size_bytes, producer_id: None, has_transaction, is_fetched: true, cause });
-        effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches: pending, now: now.wall })));
+        effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(self.log, pending, now.wall))));
         Ok(())
     }
 

@@ -70,7 +70,7 @@ impl Replica {
             cause: waiter.cause(),
         });
 
-        effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
+        effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(self.log, batches, now.wall))));
         Ok(())
     }
 

@@ -90,6 +90,9 @@ tags! {
     /// Empty in a request for the metadata log, which then returns no records. In the response, the state of the
     /// controller's own log, as the JSON of a `MemberStatus` (ADR 0041).
     MEMBER_STATUS_TAG = 20_301 in FetchRequest, FetchResponse;
+    /// To a follower, with the records of a compacted log: the offset below which tombstones and transaction markers
+    /// have expired (`int64`), and a fingerprint of their offsets (`uint64`) (ADR 0046).
+    OMISSIONS_TAG = 20_300 in fetch_response::PartitionData;
     /// From a replica that unclean recovery inspects: the leader epoch of its last committed record (`int32`, -1 if
     /// unknown), and its high watermark (`int64`) (ADR 0009).
     COMMITTED_END_TAG = 20_300 in offset_for_leader_epoch_response::EpochEndOffset;

@@ -1,9 +1,9 @@
-//! Producer state, leader epochs and damage, as derived from a log's batches. The log updates this state, and the
-//! broker's state machine (the core) reads it.
+//! Producer state, leader epochs, omissions and damage, as derived from a log's batches. The log updates this state,
+//! and the broker's state machine (the core) reads it.
 
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use super::{EpochCache, LogDamage, ProducerExpiration, ProducerState, ProducerTable};
+use super::{EpochCache, LogDamage, Omissions, ProducerExpiration, ProducerState, ProducerTable};
 use crate::ids::{Offset, ProducerId, Timestamp};
 
 /// The number of producers to process each time the lock is taken: about 0.1 ms of work.
@@ -21,6 +21,7 @@ pub struct DerivedState(Arc<Tables>);
 struct Tables {
     producers: RwLock<ProducerTable>,
     epochs: RwLock<EpochCache>,
+    omissions: RwLock<Omissions>,
     /// Boxed, because nearly all logs have no damage.
     damage: RwLock<Option<Box<LogDamage>>>,
 }
@@ -86,6 +87,12 @@ impl DerivedState {
         self.with_epochs(EpochCache::clone)
     }
 
+    /// Returns the tombstones and markers that the log lacks.
+    #[must_use]
+    pub fn omissions(&self) -> Omissions {
+        *read(&self.0.omissions)
+    }
+
     /// Returns whether the log has any known damage.
     #[must_use]
     pub fn has_damage(&self) -> bool {
@@ -136,6 +143,11 @@ impl DerivedStateWriter {
     /// waiting for the lock.
     pub fn update_epochs<T>(&self, update: impl FnOnce(&mut EpochCache) -> T) -> T {
         update(&mut write(&self.state.0.epochs))
+    }
+
+    /// Replaces the omissions.
+    pub fn set_omissions(&self, omissions: Omissions) {
+        *write(&self.state.0.omissions) = omissions;
     }
 
     /// Updates the known damage under its write lock. `update` must not perform I/O.

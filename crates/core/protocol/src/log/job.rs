@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::id::LogId;
-use super::{DerivedState, LogConfig};
+use super::{DerivedState, LogConfig, Omissions};
 use crate::ids::{LeaderEpoch, Offset, ProducerId, Timestamp, Uuid};
 use crate::records::{BatchSummary, BatchView, Records};
 
@@ -96,6 +96,16 @@ pub struct LogWrite {
     pub batches: Vec<PendingBatch>,
     /// The current wall-clock time, for time-based segment rolling.
     pub now: Timestamp,
+    /// The omissions of the replica that the batches are copied from.
+    pub source: Omissions,
+}
+
+impl LogWrite {
+    /// Returns an append of batches that are not copied from another replica of a compacted log.
+    #[must_use]
+    pub fn new(log: LogId, batches: Vec<PendingBatch>, now: Timestamp) -> Self {
+        Self { log, batches, now, source: Omissions::default() }
+    }
 }
 
 /// A completed append. The batches are written but not necessarily flushed.
@@ -173,13 +183,25 @@ pub struct ReadSlice {
     /// Whether the batches follow some that a read with [`Verification::Shared`] has verified recently. The reader is
     /// then likely to ask for the next ones soon.
     pub is_sequential: bool,
+    /// The log's omissions when it had these batches. `None` if it is not compacted, and never was.
+    pub omissions: Option<Omissions>,
+    /// Whether the read has met a transaction index that a [`LogScrub`](super::LogScrub) has to rebuild.
+    pub needs_examination: bool,
 }
 
 impl ReadSlice {
     /// Returns a slice without aborted transactions, for a read that is not known to be sequential.
     #[must_use]
     pub const fn new(records: Records, next_offset: Offset, first_timestamp: Option<Timestamp>) -> Self {
-        Self { records, next_offset, first_timestamp, aborted: Vec::new(), is_sequential: false }
+        Self {
+            records,
+            next_offset,
+            first_timestamp,
+            aborted: Vec::new(),
+            is_sequential: false,
+            omissions: None,
+            needs_examination: false,
+        }
     }
 }
 
@@ -274,6 +296,8 @@ pub struct LogClean {
     /// The round pauses once this job has read and written more than this many bytes of batches. The next job for the
     /// log resumes the round.
     pub max_io_bytes: u64,
+    /// Tombstones and markers at or above this offset stay even if they have expired, because a follower needs them.
+    pub retained_from: Option<Offset>,
 }
 
 /// Statistics for one round of compaction.

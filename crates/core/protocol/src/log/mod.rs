@@ -14,6 +14,7 @@ mod id;
 mod job;
 mod metadata_damage;
 mod moves;
+mod omissions;
 mod producers;
 mod startup_scan;
 mod strays;
@@ -33,6 +34,7 @@ pub use job::{
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
+pub use omissions::Omissions;
 pub use producers::{
     AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerExpiration, ProducerState, ProducerTable,
     SequenceCheck,

@@ -128,7 +128,7 @@ mod tests {
         let bytes = builder.build();
         let summary = BatchView::parse(&bytes).unwrap().to_summary().unwrap();
         let batch = PendingBatch { bytes, summary, base_offset: Offset::ZERO, leader_epoch: LeaderEpoch::new(0) };
-        DiskJob::Append(LogWrite { log: LogId::METADATA, batches: vec![batch], now })
+        DiskJob::Append(LogWrite::new(LogId::METADATA, vec![batch], now))
     }
 
     #[test]

@@ -113,7 +113,7 @@ fn append_to(log: LogId, offset: i64) -> Effect {
     let bytes = batch(Compression::None, b"v");
     let summary = BatchView::parse(&bytes).unwrap().to_summary().unwrap();
     let pending = PendingBatch { bytes, summary, base_offset: Offset::new(offset), leader_epoch: LeaderEpoch::new(0) };
-    Effect::Disk(DiskJob::Append(LogWrite { log, batches: vec![pending], now: Timestamp::new(1) }))
+    Effect::Disk(DiskJob::Append(LogWrite::new(log, vec![pending], Timestamp::new(1))))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,15 +1,15 @@
 //! `ottla.bounds`: where a log starts, and which sealed segments and leader epochs it has (ADR 0030).
 //!
-//! The file has a header with the log start and the legal gaps, and optionally a body with the rest. Each part has its
-//! own checksum, so the body can be cut off, which needs no free space.
+//! The file has a header with the log start, the legal gaps and the omissions, and optionally a body with the rest.
+//! Each part has its own checksum, so the body can be cut off, which needs no free space.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::Path;
 
-use bytes::{Buf as _, BufMut as _};
+use bytes::{Buf as _, BufMut as _, TryGetError};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::log::{EpochCache, LogId, Omissions};
 use ottla_protocol::records::{crc32c, crc32c_append};
 
 use super::names::{self, DirName};
@@ -17,6 +17,7 @@ use super::{checkpoint, partition_metadata};
 use crate::disk::{read_file, replace_file};
 use crate::error::into_fatal;
 use crate::gaps::Gaps;
+use crate::index::IndexChecksum;
 use crate::{Disk, FileMode};
 
 /// The file name.
@@ -25,10 +26,13 @@ pub(crate) const NAME: &str = "ottla.bounds";
 /// maintain the bounds, such as Apache Kafka, removes it before it changes the log.
 pub(crate) const SENTINEL: &str = "09223372036854775807.log.deleted";
 
-const VERSION: i16 = 1;
-const HEADER_BYTES: usize = 27;
-/// Version 0 does not record the gaps.
-const V0_HEADER_BYTES: usize = 18;
+/// Stands for the omissions of a log whose bounds were written in an earlier version.
+pub(crate) const UNKNOWN_OMISSIONS: Omissions = Omissions { end: Offset::new(i64::MAX), fingerprint: 0 };
+
+/// Version 1 has added the gaps, and version 2 the omissions and the checksums of the transaction indexes.
+const VERSION: i16 = 2;
+/// The size of the header in each version.
+const HEADER_BYTES: [usize; 3] = [18, 27, 43];
 /// Enough for ten million segments.
 const MAX_BYTES: u64 = 256 << 20;
 
@@ -40,10 +44,13 @@ pub(crate) struct Bounds {
     /// The leader epoch of the last deleted record, if it is known.
     pub(crate) epoch_before_start: Option<LeaderEpoch>,
     pub(crate) gaps: Gaps,
+    pub(crate) omissions: Omissions,
     /// The base offset of the first segment. Any earlier ones are being deleted. `None` if the segments are unknown.
     pub(crate) first_base: Option<Offset>,
     /// Sealed segments that are durable together with their indexes, sorted by base offset.
     pub(crate) sealed: Vec<Extent>,
+    /// The durable part of the transaction index of the segment that contains the recovery point.
+    pub(crate) checkpointed: Option<IndexPrefix>,
     /// The leader epochs, of which only those below the recovery point count.
     pub(crate) epochs: EpochCache,
 }
@@ -56,6 +63,16 @@ pub(crate) struct Extent {
     pub(crate) end: Offset,
     /// The file has at least this size.
     pub(crate) size_bytes: u64,
+    /// `None` if the transaction index is not known to be intact.
+    pub(crate) txn_index: Option<IndexChecksum>,
+}
+
+/// The entries of a segment's transaction index whose markers are below `end`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct IndexPrefix {
+    pub(crate) base: Offset,
+    pub(crate) end: Offset,
+    pub(crate) checksum: IndexChecksum,
 }
 
 impl Bounds {
@@ -71,8 +88,19 @@ impl Bounds {
 
     /// Returns the minimum size of the segment file at `base`.
     pub(crate) fn size_bytes(&self, base: Offset) -> u64 {
-        let found = self.sealed.binary_search_by_key(&base, |extent| extent.base);
-        found.ok().and_then(|at| self.sealed.get(at)).map_or(0, |extent| extent.size_bytes)
+        self.extent(base).map_or(0, |extent| extent.size_bytes)
+    }
+
+    /// Returns the sealed segment at `base`.
+    pub(crate) fn extent(&self, base: Offset) -> Option<&Extent> {
+        self.sealed.get(self.sealed.binary_search_by_key(&base, |extent| extent.base).ok()?)
+    }
+
+    /// Replaces the checksum of the transaction index at `base`, if that segment is listed as sealed.
+    pub(crate) fn set_txn_index(&mut self, base: Offset, checksum: Option<IndexChecksum>) {
+        if let Ok(at) = self.sealed.binary_search_by_key(&base, |extent| extent.base) {
+            self.sealed[at].txn_index = checksum;
+        }
     }
 
     /// Raises the log start offset to `start`, unless it is already that high.
@@ -131,6 +159,8 @@ impl Bounds {
         content.put_i32(self.epoch_before_start.map_or(-1, LeaderEpoch::get));
         content.put_u8(self.gaps.is_compacted.into());
         content.put_i64(self.gaps.inherited_end.get());
+        content.put_i64(self.omissions.end.get());
+        content.put_u64(self.omissions.fingerprint);
         content.put_u32(checksum(log, &content));
 
         if let Some(first_base) = self.first_base {
@@ -142,10 +172,17 @@ impl Bounds {
                 content.put_i64(start.get());
             }
 
+            put_index_checksum(&mut content, self.checkpointed.map(|prefix| prefix.checksum));
+            if let Some(prefix) = self.checkpointed {
+                content.put_i64(prefix.base.get());
+                content.put_i64(prefix.end.get());
+            }
+
             for extent in &self.sealed {
                 content.put_i64(extent.base.get());
                 content.put_i64(extent.end.get());
                 content.put_u64(extent.size_bytes);
+                put_index_checksum(&mut content, extent.txn_index);
             }
 
             content.put_u32(checksum(log, &content));
@@ -155,38 +192,81 @@ impl Bounds {
     }
 
     fn decode(log: LogId, content: &[u8]) -> Option<Self> {
-        let header_bytes = match i16::from_be_bytes(*content.first_chunk()?) {
-            0 => V0_HEADER_BYTES,
-            VERSION => HEADER_BYTES,
-            _ => return None,
-        };
-
+        let header_bytes = header_bytes(*content.first_chunk()?)?;
         let mut header = without_checksum(log, content.get(..header_bytes)?)?;
         let version = header.try_get_i16().ok()?;
-        let start = Offset::new(header.try_get_i64().ok()?);
-        let epoch = header.try_get_i32().ok()?;
-        let epoch_before_start = (epoch >= 0).then(|| LeaderEpoch::new(epoch));
-        let mut bounds = Self { start, epoch_before_start, gaps: Gaps::UNKNOWN, ..Self::default() };
-        if version > 0 {
-            bounds.gaps.is_compacted = header.try_get_u8().ok()? != 0;
-            bounds.gaps.inherited_end = Offset::new(header.try_get_i64().ok()?);
-        }
 
-        if let Some(mut body) = without_checksum(log, content).and_then(|checked| checked.get(header_bytes..)) {
-            bounds.first_base = Some(Offset::new(body.try_get_i64().ok()?));
-            for _ in 0..body.try_get_u64().ok()? {
-                let epoch = LeaderEpoch::new(body.try_get_i32().ok()?);
-                bounds.epochs.assign(epoch, Offset::new(body.try_get_i64().ok()?));
-            }
-
-            while !body.is_empty() {
-                let base = Offset::new(body.try_get_i64().ok()?);
-                let end = Offset::new(body.try_get_i64().ok()?);
-                bounds.sealed.push(Extent { base, end, size_bytes: body.try_get_u64().ok()? });
-            }
+        let mut bounds = Self::decode_header(version, header).ok()?;
+        if let Some(body) = without_checksum(log, content).and_then(|checked| checked.get(header_bytes..)) {
+            bounds.decode_body(version, body).ok()?;
         }
         Some(bounds)
     }
+
+    fn decode_header(version: i16, mut header: &[u8]) -> Result<Self, TryGetError> {
+        let start = Offset::new(header.try_get_i64()?);
+        let epoch_before_start = LeaderEpoch::from_wire(header.try_get_i32()?);
+
+        let mut gaps = Gaps::UNKNOWN;
+        if version >= 1 {
+            gaps.is_compacted = header.try_get_u8()? != 0;
+            gaps.inherited_end = Offset::new(header.try_get_i64()?);
+        }
+
+        let omissions = if version >= 2 {
+            Omissions { end: Offset::new(header.try_get_i64()?), fingerprint: header.try_get_u64()? }
+        } else if gaps == Gaps::default() {
+            Omissions::default()
+        } else {
+            UNKNOWN_OMISSIONS
+        };
+
+        Ok(Self { start, epoch_before_start, gaps, omissions, ..Self::default() })
+    }
+
+    fn decode_body(&mut self, version: i16, mut body: &[u8]) -> Result<(), TryGetError> {
+        self.first_base = Some(Offset::new(body.try_get_i64()?));
+        for _ in 0..body.try_get_u64()? {
+            let epoch = LeaderEpoch::new(body.try_get_i32()?);
+            self.epochs.assign(epoch, Offset::new(body.try_get_i64()?));
+        }
+
+        if let Some(checksum) = get_index_checksum(version, &mut body)? {
+            let base = Offset::new(body.try_get_i64()?);
+            let end = Offset::new(body.try_get_i64()?);
+            self.checkpointed = Some(IndexPrefix { base, end, checksum });
+        }
+
+        while !body.is_empty() {
+            let base = Offset::new(body.try_get_i64()?);
+            let end = Offset::new(body.try_get_i64()?);
+            let size_bytes = body.try_get_u64()?;
+            let txn_index = get_index_checksum(version, &mut body)?;
+            self.sealed.push(Extent { base, end, size_bytes, txn_index });
+        }
+
+        Ok(())
+    }
+}
+
+/// Returns the size of the header of a file that starts with `version`, or `None` if that version is unknown.
+fn header_bytes(version: [u8; 2]) -> Option<usize> {
+    HEADER_BYTES.get(usize::from(u16::from_be_bytes(version))).copied()
+}
+
+fn put_index_checksum(content: &mut Vec<u8>, checksum: Option<IndexChecksum>) {
+    content.put_u8(checksum.is_some().into());
+    if let Some(IndexChecksum { count, crc }) = checksum {
+        content.put_u32(count);
+        content.put_u32(crc);
+    }
+}
+
+fn get_index_checksum(version: i16, body: &mut &[u8]) -> Result<Option<IndexChecksum>, TryGetError> {
+    if version < 2 || body.try_get_u8()? == 0 {
+        return Ok(None);
+    }
+    Ok(Some(IndexChecksum { count: body.try_get_u32()?, crc: body.try_get_u32()? }))
 }
 
 /// Covers the log's id too, so that a file that was copied from another log cannot delete records.
@@ -251,7 +331,11 @@ pub(crate) fn remove_body(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         other => other?,
     };
-    file.set_len(file.len()?.min(HEADER_BYTES as u64))?;
+
+    // A file whose header is damaged or unreadable is worthless.
+    let mut version = [0; 2];
+    let kept_bytes = file.read_exact_at(0, &mut version).ok().and_then(|()| header_bytes(version)).unwrap_or(0);
+    file.set_len(file.len()?.min(kept_bytes as u64))?;
     file.sync_data()
 }
 
@@ -282,8 +366,32 @@ mod tests {
     }
 
     #[test]
+    fn version_1_keeps_its_segments_and_knows_no_omissions_of_a_compacted_log() {
+        let log = LogId::METADATA;
+        for (is_compacted, omissions) in [(0, Omissions::default()), (1, UNKNOWN_OMISSIONS)] {
+            let mut content = Vec::new();
+            content.put_i16(1);
+            content.put_i64(7);
+            content.put_i32(-1);
+            content.put_u8(is_compacted);
+            content.put_i64(0);
+            content.put_u32(checksum(log, &content));
+            for field in [5, 0, 5, 9, 100] {
+                content.put_i64(field);
+            }
+            content.put_u32(checksum(log, &content));
+
+            let bounds = Bounds::decode(log, &content).unwrap();
+            let extent = Extent { base: Offset::new(5), end: Offset::new(9), size_bytes: 100, txn_index: None };
+            assert_eq!((&bounds.sealed, bounds.omissions), (&vec![extent], omissions));
+            assert_eq!(Bounds::decode(log, &bounds.encode(log)), Some(bounds));
+        }
+    }
+
+    #[test]
     fn a_failed_compaction_does_not_make_a_merged_segment_the_first_one() {
-        let extent = |base, end| Extent { base: Offset::new(base), end: Offset::new(end), size_bytes: 1 };
+        let extent =
+            |base, end| Extent { base: Offset::new(base), end: Offset::new(end), size_bytes: 1, txn_index: None };
         let mut bounds = Bounds { first_base: Some(Offset::ZERO), ..Bounds::default() };
         bounds.extend((0..4).map(|n| extent(10 * n, 10 * n + 10)));
         // The first swap fails, so the segment at offset 10 remains for the second.

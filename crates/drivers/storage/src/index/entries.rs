@@ -1,6 +1,7 @@
 //! A file of fixed-size entries with a small write buffer.
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -196,6 +197,22 @@ impl<const N: usize> EntryFile<N> {
             all.extend(entries.chunk(all.len(), CHECK_BYTES)?);
         }
         Ok(all)
+    }
+
+    /// Reads the entries at these positions.
+    pub(crate) fn read_range(&self, positions: Range<usize>) -> io::Result<Vec<[u8; N]>> {
+        let entries = self.snapshot()?;
+        if positions.end > entries.len() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+
+        let mut found = Vec::with_capacity(positions.len());
+        while found.len() < positions.len() {
+            found.extend(entries.chunk(positions.start + found.len(), (positions.len() - found.len()) * N)?);
+        }
+
+        found.truncate(positions.len());
+        Ok(found)
     }
 
     /// Returns the last entry.

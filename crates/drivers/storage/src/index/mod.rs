@@ -7,4 +7,4 @@ mod transaction;
 
 pub(crate) use offset::OffsetIndex;
 pub(crate) use time::{TimeEntry, TimeIndex};
-pub(crate) use transaction::{AbortedEntry, TransactionIndex};
+pub(crate) use transaction::{AbortedEntry, IndexChecksum, Lookup, TransactionIndex};

@@ -72,6 +72,7 @@ impl Log {
         } else if end == Offset::ZERO {
             self.record_new_log()?;
         }
+        self.record_omissions(self.derived().omissions().continued(end, write.source))?;
 
         let config = self.config();
         let mut rolled = false;

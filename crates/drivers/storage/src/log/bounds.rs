@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use super::Log;
 use crate::coverage;
 use crate::error::{IoResultExt, ignore_full_disk, missing};
-use crate::files::bounds::{self, Bounds, Extent};
+use crate::files::bounds::{self, Bounds, Extent, IndexPrefix};
 use crate::gaps::Gaps;
 use crate::segment::Segment;
 
@@ -60,6 +60,7 @@ impl Log {
 
         let mut recovered = Bounds { epochs, ..self.initial_bounds() };
         recovered.extend(sealed_below(&self.segments.read(), self.checkpoint_offset()));
+        recovered.checkpointed = self.index_prefix(self.checkpoint_offset());
 
         if let Some(stored) = &stored
             && stored.start == recovered.start
@@ -124,14 +125,21 @@ impl Log {
         self.grow_bounds(&|bounds| bounds.extend(sealed_below(&self.segments.read(), durable_end)))
     }
 
-    /// Records the leader epochs, and the sealed segments below `durable_end`. The checkpoint may advance only if this
-    /// succeeds. The caller must hold `flushing`.
+    /// Records the leader epochs, and the sealed segments and transaction indexes below `durable_end`. The checkpoint
+    /// may advance only if this succeeds. The caller must hold `flushing`.
     pub(super) fn record_checkpoint(&self, durable_end: Offset) -> Result<(), StorageError> {
         let change = |bounds: &mut Bounds| {
             bounds.extend(sealed_below(&self.segments.read(), durable_end));
+            bounds.checkpointed = self.index_prefix(durable_end);
             bounds.epochs = self.derived().epochs();
         };
         self.change_bounds(&change, &Err).map(drop)
+    }
+
+    /// Describes the transaction index below `end`, if that offset is inside a segment whose index is intact.
+    pub(super) fn index_prefix(&self, end: Offset) -> Option<IndexPrefix> {
+        let segment = self.segments_from(end).into_iter().next().filter(|segment| segment.base < end)?;
+        Some(IndexPrefix { base: segment.base, end, checksum: segment.txn_index.checksum_below(end)? })
     }
 
     /// Raises the log start offset in `bounds`. Must precede the truncation of the leader epoch cache.
@@ -217,7 +225,9 @@ impl Log {
     /// Returns the log's bounds without any sealed segment.
     fn initial_bounds(&self) -> Bounds {
         let first_base = self.segments.read().first().map(|first| first.base);
-        let mut bounds = Bounds { first_base, gaps: self.gaps(), epochs: self.derived().epochs(), ..Bounds::default() };
+        let omissions = self.derived().omissions();
+        let mut bounds =
+            Bounds { first_base, gaps: self.gaps(), omissions, epochs: self.derived().epochs(), ..Bounds::default() };
         self.raise_start_in(&mut bounds, self.offsets().start);
         bounds
     }

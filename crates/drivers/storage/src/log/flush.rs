@@ -207,7 +207,7 @@ impl Log {
         self.dir_entries.mark_dirty();
         self.save_epochs()?;
         self.flush_to(self.checkpoint_offset(), end)?;
-        self.record_checkpoint(active.base)
+        self.record_checkpoint(end)
     }
 
     /// Removes a superseded snapshot, unless it is at a segment's base offset.

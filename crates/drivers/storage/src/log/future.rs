@@ -151,7 +151,7 @@ impl Log {
         max_bytes: u64,
         is_frozen: bool,
     ) -> Result<Chunk, StorageError> {
-        if self.derived().has_damage() || self.needs_examination() {
+        if self.derived().has_damage() || self.first_suspect().is_some() {
             return Err(corrupt("copy", self.dir.display(), "the log has damage that must be repaired first"));
         }
 
@@ -242,6 +242,7 @@ impl Log {
         let load = |segment: &Arc<Segment>| {
             let (copy, _) = Segment::load(shared, &dir, segment.base, segment.base)?;
             copy.restore_state(segment.state());
+            copy.txn_index.expect(segment.txn_index.checksum());
             Ok(copy)
         };
 

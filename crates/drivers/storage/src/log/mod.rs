@@ -10,6 +10,7 @@
 //!
 //! Lock order: `cleaning`, `flushing`, `writer`, `bounds_file`, `segments`, `offsets`.
 
+mod aborted;
 mod append;
 mod bounds;
 mod clean;
@@ -19,13 +20,13 @@ mod export;
 mod flush;
 mod future;
 mod listing;
+mod omissions;
 mod open;
 mod postponed_rolls;
 mod read;
 mod recover;
 mod retention;
 mod search;
-mod transaction_check;
 mod truncate;
 mod undo;
 mod unflushed;

@@ -13,7 +13,7 @@ use super::bounds::BoundsFile;
 use super::flush::RecoveryCheckpoint;
 use super::listing::Listing;
 use super::recover::{Checkpointed, Recovery};
-use super::{Log, LogOffsets, Shared, Writer, clean};
+use super::{Log, LogOffsets, Shared, Writer, clean, omissions};
 use crate::Disk;
 use crate::dirty::DirtyTracker;
 use crate::error::IoResultExt;
@@ -82,6 +82,12 @@ impl Log {
         let mut listing = prepare_dir(shared, id, &dir, config.tiering.is_some(), &mut checkpointed)?;
         let bases = Vec::from_iter(listing.bases.iter().copied());
         let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run(&listing)?;
+        if id != LogId::METADATA {
+            let omissions =
+                omissions::recover(listing.bounds.as_ref(), &recovered, checkpointed.high_watermark, &config);
+            recovered.derived.set_omissions(omissions);
+        }
+
         let offsets = recovered.offsets;
         let derived = Arc::new(recovered.derived);
         let segments = recovered.segments;

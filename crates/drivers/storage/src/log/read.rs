@@ -16,15 +16,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogRead, ReadSlice, StorageError, Verification};
+use ottla_protocol::log::{LogRead, Omissions, ReadSlice, StorageError, Verification};
 use ottla_protocol::records::{HEADER_BYTES, Records};
 
-use super::transaction_check::TransactionCheck;
+use super::aborted::Outcomes;
 use super::{Log, LogOffsets};
 use crate::FileSlice;
 use crate::damage::gap_batch;
 use crate::error::corrupt;
-use crate::index::AbortedEntry;
 use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Trust, Verifier};
 use crate::verified_ranges::{Claim, VerifiedEnd, Wanted};
 
@@ -69,7 +68,15 @@ impl Range {
 
 impl Log {
     pub(crate) fn read(&self, read: &LogRead, to: Destination) -> Result<ReadSlice, StorageError> {
-        self.with_segments(|| self.read_once(read, to))
+        loop {
+            // A follower must learn the omissions of exactly the segments that its batches come from.
+            let omissions = self.derived().omissions();
+            let slice = self.with_segments(|| self.read_once(read, to))?;
+            if omissions == self.derived().omissions() {
+                let is_compacted = self.allows_gaps() || omissions != Omissions::default();
+                return Ok(ReadSlice { omissions: is_compacted.then_some(omissions), ..slice });
+            }
+        }
     }
 
     fn read_once(&self, read: &LogRead, to: Destination) -> Result<ReadSlice, StorageError> {
@@ -93,11 +100,18 @@ impl Log {
         };
 
         let claim = self.claim(read, &segment, &range);
-        let mut transactions = TransactionCheck::default();
         if let Some(from) = self.first_unverified(read, &mut range, claim.as_ref()) {
-            let end = self.verify(&segment, &mut range, from, read.with_aborted.then_some(&mut transactions))?;
-            let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
-            transactions.look_ahead(self, later, end, offsets.end)?;
+            self.verify(&segment, &mut range, from, read.with_aborted)?;
+        }
+
+        let mut outcomes = Outcomes::default();
+        if read.with_aborted {
+            let later = &segments[segments.partition_point(|earlier| earlier.base < segment.base)..];
+            outcomes = self.outcomes(later, read.from, range.start, range.next_offset, offsets.end)?;
+        }
+        if let Some(end) = outcomes.undecided_from {
+            range.end = end.position;
+            range.next_offset = end.next_offset;
         }
 
         let records = match to {
@@ -106,19 +120,16 @@ impl Log {
         };
         let records = segment.check_read(records, segment.path())?;
 
-        let aborted =
-            if read.with_aborted { aborted_in(&segments, read.from, range.next_offset) } else { Ok(Vec::new()) };
-        // The result of a read that overlaps a truncation or a removal is not evidence of damage.
-        let is_unchanged = self.changes() == changes;
-        let aborted = if is_unchanged { self.check_aborted(&mut transactions, read.from, aborted) } else { aborted }?;
-        let aborted = aborted.into_iter().map(AbortedEntry::to_transaction).collect();
-
         let Range { end, next_offset, time, .. } = range;
         let is_sequential = claim.as_ref().is_some_and(|claim| claim.is_sequential);
-        if is_unchanged && let Some(claim) = claim {
+        if self.changes() == changes
+            && let Some(claim) = claim
+        {
             claim.complete(VerifiedEnd { position: end, next_offset });
         }
-        Ok(ReadSlice { records, next_offset, first_timestamp: time, aborted, is_sequential })
+
+        let Outcomes { aborted, needs_rebuild: needs_examination, .. } = outcomes;
+        Ok(ReadSlice { aborted, is_sequential, needs_examination, ..ReadSlice::new(records, next_offset, time) })
     }
 
     /// Lets a read share its verification with others, unless the log shows any sign of damage.
@@ -129,7 +140,7 @@ impl Log {
         }
 
         let bytes = range.start.position..range.end;
-        let wanted = Wanted { segment: segment.version(), bytes, with_transactions: read.with_aborted, now_us };
+        let wanted = Wanted { segment: segment.version(), bytes, now_us };
         Some(self.shared.verified.claim(&wanted))
     }
 
@@ -147,21 +158,6 @@ impl Log {
             range.next_offset = verified.next_offset;
         }
         (verified.position < range.end).then_some(Boundary::new(verified.position, verified.next_offset))
-    }
-
-    /// Returns the aborted transactions that overlap remote records `[from, upper)` and have their marker in this log,
-    /// and the offset from which it has the markers.
-    pub(crate) fn aborted(&self, from: Offset, upper: Offset) -> Result<(Vec<AbortedEntry>, Offset), StorageError> {
-        self.with_segments(|| {
-            if self.derived().damage().rebuild_from.is_some() {
-                return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
-            }
-
-            let segments = self.segments_from(from);
-            let first = segments.first().expect("an open log always has a segment").base;
-            let entries = aborted_in(&segments, from, upper).or_else(|error| self.on_corrupt_txn_index(from, error))?;
-            Ok((entries, first))
-        })
     }
 
     /// Reads whole batches into memory, starting with the batch that contains `from`. Returns at least one batch if
@@ -183,7 +179,7 @@ impl Log {
             match self.locate(&read, offsets.end, &segments)? {
                 Located::Batches(segment, mut range) => {
                     let start = range.start;
-                    self.verify(&segment, &mut range, start, None)?;
+                    self.verify(&segment, &mut range, start, false)?;
                     segment.check_read(slice(&segment, &range)?.read_into_memory(), segment.path())
                 }
                 Located::Gap(next_offset) => Ok(gap_batch(&(from..next_offset), None)),
@@ -192,18 +188,17 @@ impl Log {
         })
     }
 
-    /// Verifies the batches of `range`, starting at `from`, and shortens it to those before the first damage. Returns
-    /// its end.
+    /// Verifies the batches of `range`, starting at `from`, and shortens it to those before the first damage.
     ///
-    /// For a `read_committed` reader, records the transactions in `transactions`. The range then also ends before a
-    /// transactional batch whose outcome the transaction indexes may get wrong.
+    /// If `is_read_committed`, the range also ends before a transactional batch that the last stable offset may have
+    /// passed wrongly, because the producer state was derived from damaged batches.
     fn verify(
         &self,
         segment: &Segment,
         range: &mut Range,
         from: Boundary,
-        mut transactions: Option<&mut TransactionCheck>,
-    ) -> Result<Boundary, StorageError> {
+        is_read_committed: bool,
+    ) -> Result<(), StorageError> {
         let damage = self.derived().damage();
         let last_damage_end = damage.ranges.last().map_or(Offset::new(i64::MAX), |last| last.offsets.end);
         let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
@@ -220,23 +215,21 @@ impl Log {
                 Err(reason) => return Err(segment.damaged(end.position, &reason)),
             };
 
-            if let Some(transactions) = &mut transactions {
-                if batch.header.attributes.is_transactional() && batch.header.base_offset < uncertain_below {
-                    break;
-                }
-                transactions.observe(segment, &batch)?;
+            let is_uncertain = batch.header.attributes.is_transactional() && batch.header.base_offset < uncertain_below;
+            if is_read_committed && is_uncertain {
+                break;
             }
 
             end = verifier.boundary();
         }
 
         if end.position == range.start.position {
-            return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
+            return Err(self.awaits_rebuild_error());
         }
 
         range.end = end.position;
         range.next_offset = end.next_offset;
-        Ok(end)
+        Ok(())
     }
 
     /// Finds the data for a read in `segments`, which end at offset `end`. See the module documentation for the
@@ -268,7 +261,7 @@ impl Log {
                 // Do not report a gap because of a damaged base offset.
                 let mut range = Range::of(&cursor, &first);
                 let start = range.start;
-                self.verify(segment, &mut range, start, None)?;
+                self.verify(segment, &mut range, start, false)?;
                 break;
             }
 
@@ -365,23 +358,6 @@ impl Log {
         let after = segments.partition_point(|segment| segment.base <= offset);
         (offsets, segments.get(after.saturating_sub(1)..).unwrap_or_default().to_vec())
     }
-}
-
-/// Returns the aborted transactions that overlap `[from, upper)`, in marker order. `segments` must extend to the log
-/// end offset, because a transaction is indexed in the segment that contains its abort marker.
-pub(super) fn aborted_in(
-    segments: &[Arc<Segment>],
-    from: Offset,
-    upper: Offset,
-) -> Result<Vec<AbortedEntry>, StorageError> {
-    let mut found = Vec::new();
-    for segment in segments {
-        let result = segment.txn_index.collect(from, upper, &mut found);
-        if segment.check_read(result, segment.txn_index.file().path())? {
-            break;
-        }
-    }
-    Ok(found)
 }
 
 fn slice(segment: &Segment, range: &Range) -> Result<FileSlice, StorageError> {

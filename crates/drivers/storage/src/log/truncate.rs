@@ -142,7 +142,10 @@ impl Log {
         }
 
         let producers = self.producers_from(last, before.size_bytes, removed)?;
-        self.lower_checkpoints(end, save_end, &|bounds| bounds.sealed.retain(|extent| extent.end <= last.base))?;
+        self.lower_checkpoints(end, save_end, &|bounds| {
+            bounds.sealed.retain(|extent| extent.end <= last.base);
+            bounds.checkpointed = self.index_prefix(self.checkpoint_offset());
+        })?;
         self.truncate_in_memory(last, before, LogOffsets { end, ..self.offsets() });
 
         if self.derived.update_epochs(|epochs| epochs.truncate_end(end)) {
@@ -166,7 +169,7 @@ impl Log {
         *self.pending_start.lock() = Some(at);
 
         let saved = self.lower_checkpoints(at, save_end, &|bounds| {
-            *bounds = Bounds { start: at, gaps: bounds.gaps, ..Bounds::default() }
+            *bounds = Bounds { start: at, gaps: bounds.gaps, omissions: bounds.omissions, ..Bounds::default() }
         });
         if saved.is_ok() {
             let offsets = LogOffsets { start: at, high_watermark: at, recovery_point: at, end: at };

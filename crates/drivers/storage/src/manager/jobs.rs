@@ -135,7 +135,7 @@ impl LogManager {
                 break;
             }
 
-            let result = self.with_log(read.log, |_, log| log.read(read, to));
+            let result = self.read_to(read, to);
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
 

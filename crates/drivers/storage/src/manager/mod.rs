@@ -334,7 +334,17 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline, or the data is unreadable or corrupt.
     pub fn read(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
-        self.with_log(read.log, |_, log| log.read(read, Destination::Socket))
+        self.read_to(read, Destination::Socket)
+    }
+
+    fn read_to(&self, read: &LogRead, to: Destination) -> Result<ReadSlice, StorageError> {
+        self.with_log(read.log, |_, log| {
+            let slice = log.read(read, to)?;
+            if slice.needs_examination {
+                self.track_suspicion(log);
+            }
+            Ok(slice)
+        })
     }
 
     /// Reads whole batches into memory. Returns no bytes at the end of the log.

@@ -106,7 +106,7 @@ impl Segment {
     pub(crate) fn rewind(&self, position: u64, next_offset: Offset, bounds: &IndexBounds) -> Result<(), StorageError> {
         self.offset_index.truncate(bounds.indexed_below).context("truncate", self.offset_index.file().path())?;
         self.time_index.truncate(bounds.indexed_below).context("truncate", self.time_index.file().path())?;
-        self.txn_index.truncate_invalid(bounds.aborted_below).context("truncate", self.txn_index.file().path())?;
+        self.txn_index.truncate(bounds.aborted_below).context("truncate", self.txn_index.file().path())?;
 
         let indexed_to = self.offset_index.last_offset().context("read", self.offset_index.file().path())?;
         let newest = self.time_index.last().context("read", self.time_index.file().path())?;

@@ -203,7 +203,7 @@ impl Segment {
 
     /// Describes a sealed segment, given the base offset of the next one.
     pub(crate) fn extent(&self, next_base: Offset) -> Extent {
-        Extent { base: self.base, end: next_base, size_bytes: self.size_bytes() }
+        Extent { base: self.base, end: next_base, size_bytes: self.size_bytes(), txn_index: self.txn_index.checksum() }
     }
 
     /// Records the end offset and removes the index entries beyond it. The caller must have verified that the last

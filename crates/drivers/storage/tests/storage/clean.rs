@@ -45,7 +45,8 @@ fn clean_with_buffer(
     dedupe_buffer_bytes: u64,
 ) -> Result<Option<CleanerStats>, StorageError> {
     // The I/O budget covers only a few batches, so that every test also pauses and resumes its rounds.
-    clean_to_end(node, &LogClean { log: LOG, now, dedupe_buffer_bytes, max_io_bytes: 300 }).map(|report| report.cleaned)
+    clean_to_end(node, &LogClean { log: LOG, now, dedupe_buffer_bytes, max_io_bytes: 300, retained_from: None })
+        .map(|report| report.cleaned)
 }
 
 /// Repeats a job while its round is paused, and returns the last report.
@@ -323,7 +324,7 @@ fn last_producer_sequence_survives_compaction(harness: &Harness) {
 
 /// Runs the cleaner once. Returns whether it cleaned the log, and when it should run again.
 fn try_clean(node: &LogManager, now: i64) -> (bool, Option<i64>) {
-    let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
+    let job = whole_round(Timestamp::new(now));
     let report = node.clean(&job).unwrap();
     (report.cleaned.is_some(), report.next_check_in_ms.map(|delay_ms| now + delay_ms))
 }
@@ -671,7 +672,7 @@ fn first_batch_of_each_leader_epoch_keeps_its_header() {
 
 /// A cleaning job whose I/O budget allows only one batch.
 const ONE_BATCH: LogClean =
-    LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: 0 };
+    LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: 0, retained_from: None };
 
 /// Opens a log with 40 random batches.
 fn random_log(harness: &Harness, config: LogConfig) -> (LogManager, Records) {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, Verification};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, OffsetQuery, Verification};
 use ottla_storage::{CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, LogManager, MemDisk};
 
 use crate::support::*;
@@ -193,13 +193,7 @@ fn flush_does_not_cover_batches_appended_after_a_concurrent_truncation() {
 #[test]
 fn compaction_does_not_restore_truncated_records() {
     let clean = |node: &LogManager| {
-        node.clean(&LogClean {
-            log: LOG,
-            now: Timestamp::new(0),
-            dedupe_buffer_bytes: 1 << 20,
-            max_io_bytes: u64::MAX,
-        })
-        .unwrap();
+        node.clean(&whole_round(Timestamp::new(0))).unwrap();
     };
     let truncate = |node: &LogManager| {
         let end = node.truncate(LOG, at(3)).unwrap().log_end_offset.get();
@@ -270,8 +264,7 @@ fn concurrent_operations_are_unaffected_by_truncation() {
                     assert_eq!(node.run_housekeeping(Timestamp::new(round * 70_000)), []);
                     if is_compacted {
                         let now = Timestamp::new(round);
-                        node.clean(&LogClean { log: LOG, now, dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX })
-                            .unwrap();
+                        node.clean(&whole_round(now)).unwrap();
                     }
                 });
             });

@@ -558,7 +558,7 @@ fn a_damaged_topic_id_never_empties_the_only_copy_of_a_log() {
     let original = MemDisk::new(1);
     let node = Harness::on(&original).start();
     node.open(&request(false)).unwrap();
-    node.append(&LogWrite { log, batches: vec![batch(0, &[1, 2])], now: Timestamp::new(0) }).unwrap();
+    node.append(&LogWrite::new(log, vec![batch(0, &[1, 2])], Timestamp::new(0))).unwrap();
     node.stop(1).unwrap();
     let path = Path::new("/data/d0/t-0/partition.metadata");
     let end_after = |has_remote_leader, harm: &dyn Fn(&MemDisk)| {

@@ -24,7 +24,7 @@ pub(crate) fn two_log_dirs(disk: &MemDisk) -> LogManager {
 }
 
 fn append_elsewhere(node: &LogManager, base: i64) {
-    node.append(&LogWrite { log: ELSEWHERE, batches: vec![batch(base, &[1])], now: Timestamp::new(0) }).unwrap();
+    node.append(&LogWrite::new(ELSEWHERE, vec![batch(base, &[1])], Timestamp::new(0))).unwrap();
     node.flush(ELSEWHERE, at(base + 1)).unwrap();
 }
 
@@ -292,7 +292,7 @@ fn recreated_log_inherits_no_recovery_point() {
         }
         let again = LogId { topic_id: Uuid::from_u128(78), ..LOG };
         node.open(&open_request(again, "t", config())).unwrap();
-        node.append(&LogWrite { log: again, batches: vec![batch(0, &[1, 2])], now: Timestamp::new(0) }).unwrap();
+        node.append(&LogWrite::new(again, vec![batch(0, &[1, 2])], Timestamp::new(0))).unwrap();
         drop(node);
         let state = harness.start().open(&open_request(again, "t", config())).unwrap();
         assert_eq!((state.log_end_offset, state.recovery_point, state.lost_below), (at(2), at(0), None));

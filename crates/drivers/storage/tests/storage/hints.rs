@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogClean, LogConfig, LogId, LogScrub, LogSearch, LogState, OffsetQuery};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, LogId, LogScrub, LogSearch, LogState, OffsetQuery};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, NewRecord, batches};
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
@@ -216,8 +216,7 @@ fn own_log(policy: CleanupPolicy) -> MemDisk {
     node.update_high_watermark(LOG, at(END));
 
     if policy.compact {
-        let job =
-            LogClean { log: LOG, now: Timestamp::new(2000), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
+        let job = whole_round(Timestamp::new(2000));
         assert!(node.clean(&job).unwrap().cleaned.is_some());
     }
     node.stop(1).unwrap();

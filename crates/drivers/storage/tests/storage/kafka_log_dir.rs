@@ -84,6 +84,10 @@ fn check(node: &LogManager, state: &LogState) {
         with_aborted: true,
         verification: Verification::Required,
     };
+    // Apache Kafka's index has no checksum, so it is used only once the batches have confirmed it.
+    node.read(&read).unwrap();
+    let job = ottla_protocol::log::LogScrub { now: Timestamp::new(0), max_bytes: 0, interval_ms: 0 };
+    assert_eq!(node.scrub(&job).unwrap().rebuilt, None);
     let aborted = node.read(&read).unwrap().aborted;
     assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [at(30), at(37)]);
 
@@ -161,7 +165,7 @@ fn rewritten_log_matches_kafka_byte_for_byte() {
         let loaded = old.load_records(log(), next, 1).unwrap();
         next = ottla_protocol::records::batches(&loaded).last().unwrap().unwrap().header().next_offset();
         let batch = pending(bases(&loaded)[0], 0, loaded);
-        let write = ottla_protocol::log::LogWrite { log: log(), batches: vec![batch], now: Timestamp::new(0) };
+        let write = ottla_protocol::log::LogWrite::new(log(), vec![batch], Timestamp::new(0));
         node.append(&write).unwrap();
     }
     node.update_high_watermark(log(), at(42));

@@ -621,11 +621,7 @@ fn quorum_state_and_latest_snapshot_survive_restart(harness: &Harness) {
     node.write_quorum_state(b"{\"first\":1}").unwrap();
     node.write_quorum_state(b"{\"second\":2}").unwrap();
     let write = |node: &ottla_storage::LogManager, base: i64| {
-        let write = ottla_protocol::log::LogWrite {
-            log: LogId::METADATA,
-            batches: vec![batch(base, &[1, 2])],
-            now: Timestamp::new(1),
-        };
+        let write = ottla_protocol::log::LogWrite::new(LogId::METADATA, vec![batch(base, &[1, 2])], Timestamp::new(1));
         node.append(&write).unwrap();
     };
     for n in 0..30 {
@@ -710,11 +706,7 @@ fn segments_roll_after_segment_ms(harness: &Harness) {
     let node = harness.start();
     open(&node, LogConfig { segment_ms: 1000, ..config() });
     let rolled = |base: i64, timestamp: i64, now: i64| {
-        let write = ottla_protocol::log::LogWrite {
-            log: LOG,
-            batches: vec![batch(base, &[timestamp])],
-            now: Timestamp::new(now),
-        };
+        let write = ottla_protocol::log::LogWrite::new(LOG, vec![batch(base, &[timestamp])], Timestamp::new(now));
         node.append(&write).unwrap().rolled
     };
     assert!(!rolled(0, 5000, 0));

@@ -19,7 +19,7 @@ fn open() -> LogOpen {
 fn append(node: &LogManager, offsets: std::ops::Range<i64>) {
     for base in offsets {
         let batches = vec![batch(base, &[1])];
-        node.append(&LogWrite { log: LogId::METADATA, batches, now: Timestamp::new(1) }).unwrap();
+        node.append(&LogWrite::new(LogId::METADATA, batches, Timestamp::new(1))).unwrap();
     }
 }
 
@@ -79,7 +79,7 @@ fn a_flipped_bit_in_the_last_batch_is_a_loss_wherever_a_sector_ends() {
         let now = Timestamp::new(1);
         let mut builder = BatchBuilder::new();
         builder.push(&NewRecord { timestamp: now, key: None, value: Some(&value), headers: &[] });
-        node.append(&LogWrite { log: LogId::METADATA, batches: vec![pending(0, 0, builder.build())], now }).unwrap();
+        node.append(&LogWrite::new(LogId::METADATA, vec![pending(0, 0, builder.build())], now)).unwrap();
         node.flush(LogId::METADATA, at(1)).unwrap();
         let disk = disk.copy();
         disk.flip_bit(&files(&disk, ".log")[0], 100, 0).unwrap();

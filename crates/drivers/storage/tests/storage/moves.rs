@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use ottla_protocol::ids::{ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
-    AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogId, LogMove, LogOpen, LogRead, LogRepair, LogScrub,
-    LogState, MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind, Verification,
+    AbortedTransaction, CleanupPolicy, LogConfig, LogId, LogMove, LogOpen, LogRead, LogRepair, LogScrub, LogState,
+    LogWrite, MoveReport, MoveStep, Omissions, PendingBatch, StorageError, StorageErrorKind, Verification,
 };
+use ottla_protocol::records::BatchBuilder;
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
@@ -103,7 +104,7 @@ impl Node {
         let cleanup_policy = CleanupPolicy { delete: false, compact: true };
         self.manager.configure(LOG, LogConfig { cleanup_policy, ..config() }.into());
         self.manager.update_high_watermark(LOG, at(i64::MAX));
-        let job = LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
+        let job = whole_round(Timestamp::new(0));
         self.manager.clean(&job).unwrap().cleaned.is_some()
     }
 }
@@ -319,6 +320,27 @@ fn incomplete_future_log_neither_replaces_its_log_nor_lets_it_be_created_empty()
 }
 
 #[test]
+fn a_moved_log_keeps_its_omissions_and_the_checksums_of_its_transaction_indexes() {
+    let harness = Harness::memory();
+    let node = Node::with_log(&harness);
+    let source = Omissions::any_below(at(1000));
+    let state = node.open(0).unwrap();
+    let epoch = state.derived.epochs().latest().unwrap().get();
+    let batches = vec![batch_of(state.log_end_offset.get(), epoch, &[1], BatchBuilder::new())];
+    node.manager.append(&LogWrite { log: LOG, batches, now: Timestamp::new(0), source }).unwrap();
+    let contents = node.contents();
+
+    node.move_to(1);
+    node.manager.stop(1).unwrap();
+    drop(node);
+
+    let node = Node::start(&harness);
+    assert_eq!(node.open(1).unwrap().derived.omissions(), source);
+    assert_eq!(node.contents(), contents);
+    assert!(!node.open(1).unwrap().needs_examination);
+}
+
+#[test]
 fn future_log_of_apache_kafka_is_promoted_only_if_its_log_is_gone() {
     for has_log in [false, true] {
         let harness = Harness::memory();
@@ -339,6 +361,8 @@ fn future_log_of_apache_kafka_is_promoted_only_if_its_log_is_gone() {
         drop(manager);
         let node = Node::start(&harness);
         assert_eq!(node.open(1).unwrap().log_dir, node.dirs[usize::from(!has_log)]);
+        // Without the bounds, the transaction indexes count only once the scrubber has confirmed them.
+        node.scrub();
         assert_eq!(node.contents(), contents);
         if has_log {
             assert_eq!(copies(&harness), ["a/t-0".to_owned(), format!("b/{FUTURE}")]);

@@ -27,7 +27,7 @@ fn segments(node: &LogManager) -> u64 {
 
 /// Appends a record whose timestamp is the time. Returns whether the log has rolled.
 fn append_at(node: &LogManager, offset: i64, ms: i64) -> bool {
-    let report = node.append(&LogWrite { log: LOG, batches: vec![batch(offset, &[ms])], now: Timestamp::new(ms) });
+    let report = node.append(&LogWrite::new(LOG, vec![batch(offset, &[ms])], Timestamp::new(ms)));
     node.update_high_watermark(LOG, at(offset + 1));
     report.unwrap().rolled
 }

@@ -82,14 +82,14 @@ fn a_verification_expires_however_often_it_is_shared() {
 }
 
 #[test]
-fn a_read_that_needs_more_than_the_earlier_one_has_checked_verifies_again() {
+fn reads_share_a_verification_whatever_their_isolation_unless_they_require_their_own() {
     let f = Fixture::new();
     let plain = f.request(0, 4, 0);
     let committed = LogRead { with_aborted: true, ..plain };
     let required = LogRead { verification: Verification::Required, ..plain };
 
     let verified = [plain, committed, committed, plain, required].map(|read| f.verified_by(&read));
-    assert_eq!(verified, [4, 4, 0, 0, 4]);
+    assert_eq!(verified, [4, 0, 0, 0, 4]);
 }
 
 #[test]

@@ -9,8 +9,8 @@ use ottla_protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::log::{
-    AppendReport, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch,
-    StorageError, TimestampAndOffset, Verification,
+    AppendReport, LogClean, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery,
+    PendingBatch, StorageError, TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, Compression, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult,
@@ -219,6 +219,11 @@ pub(crate) fn append(node: &LogManager, batches: Vec<PendingBatch>) -> Result<Ap
     append_to(node, LOG, batches)
 }
 
+/// Returns a job that runs a cleaning round without a pause.
+pub(crate) const fn whole_round(now: Timestamp) -> LogClean {
+    LogClean { log: LOG, now, dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX, retained_from: None }
+}
+
 pub(crate) fn find_offset(
     node: &LogManager,
     query: OffsetQuery,
@@ -232,7 +237,7 @@ pub(crate) fn append_to(
     log: LogId,
     batches: Vec<PendingBatch>,
 ) -> Result<AppendReport, StorageError> {
-    node.append(&LogWrite { log, batches, now: Timestamp::new(1_000_000) })
+    node.append(&LogWrite::new(log, batches, Timestamp::new(1_000_000)))
 }
 
 /// Appends `count` two-record batches starting at `from`, and returns the new log end offset. Each timestamp is 10

@@ -1,7 +1,9 @@
 //! Transactions in the log. This module holds the fixture, which writes like the broker and reads like a client.
 
 mod compaction;
+mod indexes;
 mod model;
+mod omissions;
 mod recovery;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -151,7 +153,8 @@ impl Fixture {
 
     fn try_clean(&self, now: i64, dedupe_buffer_bytes: u64) -> Result<CleanReport, StorageError> {
         // Pause after every batch, so that the state of each transaction must survive a pause.
-        let job = LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes, max_io_bytes: 0 };
+        let job =
+            LogClean { log: LOG, now: Timestamp::new(now), dedupe_buffer_bytes, max_io_bytes: 0, retained_from: None };
         crate::clean::clean_to_end(&self.node, &job)
     }
 

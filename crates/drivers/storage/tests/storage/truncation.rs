@@ -2,8 +2,8 @@
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use ottla_protocol::log::{
-    AbortedTransaction, AppendedBatch, CleanupPolicy, DiskJob, DiskReport, LogClean, LogConfig, LogId, LogRead,
-    LogState, OffsetQuery, PendingBatch, StorageErrorKind, TimestampAndOffset, Verification,
+    AbortedTransaction, AppendedBatch, CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogRead, LogState,
+    OffsetQuery, PendingBatch, StorageErrorKind, TimestampAndOffset, Verification,
 };
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{FaultPlan, FileMode, LogManager, MemDisk};
@@ -346,7 +346,7 @@ fn records_appended_after_truncation_are_dirty(harness: &Harness) {
     let node = harness.start();
     open(&node, compacted());
     let clean = || {
-        let job = LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
+        let job = whole_round(Timestamp::new(0));
         node.clean(&job).unwrap().cleaned.unwrap().first_dirty_offset.get()
     };
     let checkpoint = || {

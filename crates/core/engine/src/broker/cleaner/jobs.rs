@@ -53,7 +53,7 @@ impl Cleaner {
             let replica = shared.replicas.get(log);
             if replica.is_some_and(|replica| replica.is_online() && replica.config.log.cleanup_policy.compact) {
                 let dedupe_buffer_bytes = cx.config.memory.dedupe_buffer_bytes / u64::from(threads.max(1));
-                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes };
+                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes, retained_from: None };
                 cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
             } else {
                 self.end(log);

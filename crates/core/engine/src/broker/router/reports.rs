@@ -61,6 +61,9 @@ impl Broker {
             DiskReport::Read(ticket, results) => {
                 self.stalls.on_read_done(ReadId::Fetch(ticket));
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
+                if results.iter().flatten().any(|read| read.needs_examination) {
+                    self.scrubber.examine_suspects(&self.shared, cx);
+                }
 
                 if self.shares.is_reading(ticket) {
                     self.shares.on_read_done(ticket, results, &self.shared.replicas, cx);

@@ -377,7 +377,7 @@ impl MetadataLog {
 
         self.end_offset = next;
         self.retain(bytes);
-        effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: LogId::METADATA, batches: pending, now })));
+        effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(LogId::METADATA, pending, now))));
         Ok(size_bytes)
     }
 

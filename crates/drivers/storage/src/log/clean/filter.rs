@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::Omissions;
 use ottla_protocol::records::{BatchHeader, BatchView, Record, empty_batch, rebuild_batch};
 
 use super::offset_map::OffsetMap;
@@ -19,10 +20,24 @@ pub(super) enum FilterResult {
     Dropped,
 }
 
+/// What compaction does with a committed record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    Retained,
+    /// It has no key, or a later record has the same key.
+    Superseded,
+    /// It is the tombstone that has deleted its key.
+    Expired,
+}
+
 /// Decides which records compaction retains.
 #[derive(Debug)]
 pub(super) struct RecordFilter {
     offset_map: OffsetMap,
+    /// The start of the offset map. An earlier round has removed the values of the tombstones below it.
+    first_dirty: Offset,
+    /// No tombstone or marker at or above this offset expires.
+    pub(super) retained_from: Offset,
     now: Timestamp,
     /// The horizon to set on batches that contain tombstones, and on markers whose transaction has no data left in the
     /// log. A batch that already has a delete horizon keeps it.
@@ -33,11 +48,11 @@ pub(super) struct RecordFilter {
 }
 
 impl RecordFilter {
-    pub(super) fn new(log: &Log, offset_map: OffsetMap, now: Timestamp, delete_retention_ms: i64) -> Self {
-        let delete_horizon = Timestamp::new(now.get().saturating_add(delete_retention_ms));
+    pub(super) fn new(log: &Log, offset_map: OffsetMap, first_dirty: Offset, now: Timestamp) -> Self {
+        let delete_horizon = Timestamp::new(now.get().saturating_add(log.config().delete_retention_ms));
         let epochs = log.epochs();
         let epoch_starts = epochs.entries().iter().filter(|(epoch, _)| epoch.get() > 0).map(|(_, at)| *at).collect();
-        Self { offset_map, now, delete_horizon, epoch_starts }
+        Self { offset_map, first_dirty, retained_from: Offset::ZERO, now, delete_horizon, epoch_starts }
     }
 
     /// Returns the end of the offset map. Batches at or above this offset are not filtered.
@@ -45,7 +60,8 @@ impl RecordFilter {
         self.offset_map.end
     }
 
-    /// Filters a batch. The last batch of the output segment (`is_end`) always keeps at least its header.
+    /// Filters a batch. The last batch of the output segment (`is_end`) always keeps at least its header. Adds the
+    /// tombstones and markers that expire to `omitted`.
     pub(super) fn filter_batch(
         &self,
         log: &Log,
@@ -53,6 +69,7 @@ impl RecordFilter {
         batch: &[u8],
         kind: BatchKind,
         is_end: bool,
+        omitted: &mut Omissions,
     ) -> Result<FilterResult, String> {
         if header.base_offset >= self.end() {
             return Ok(FilterResult::Unchanged);
@@ -67,13 +84,16 @@ impl RecordFilter {
         let is_needed = || self.is_needed(log, header, is_end);
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
         match (kind, header.delete_horizon()) {
-            (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed),
+            (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed, omitted),
             (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed())),
             // The leader set this delete horizon after it removed the transaction's data. This replica still has that
             // data, so clear the horizon.
             (BatchKind::Marker(_), Some(_)) => set_horizon(None),
             (BatchKind::MarkerWithoutData, None) => set_horizon(Some(self.delete_horizon)),
-            (BatchKind::MarkerWithoutData, Some(horizon)) if horizon <= self.now && !is_needed() => {
+            (BatchKind::MarkerWithoutData, Some(horizon))
+                if self.has_expired(header.base_offset, horizon) && !is_needed() =>
+            {
+                *omitted = omitted.and_at(header.base_offset);
                 Ok(FilterResult::Dropped)
             }
             // If an expired marker is still needed, Apache Kafka keeps only its header. Keep the whole marker instead:
@@ -91,6 +111,7 @@ impl RecordFilter {
         header: &BatchHeader,
         batch: &[u8],
         is_needed: impl Fn() -> bool,
+        omitted: &mut Omissions,
     ) -> Result<FilterResult, String> {
         let horizon = header.delete_horizon();
         let mut record_count = 0_usize;
@@ -99,9 +120,13 @@ impl RecordFilter {
 
         each_record(batch, |record| {
             record_count += 1;
-            if self.should_retain(record, horizon) {
-                retained_count += 1;
-                retains_tombstone |= record.value.is_none();
+            match self.fate(record, horizon) {
+                Fate::Retained => {
+                    retained_count += 1;
+                    retains_tombstone |= record.value.is_none();
+                }
+                Fate::Superseded => {}
+                Fate::Expired => *omitted = omitted.and_at(record.offset),
             }
         })?;
 
@@ -116,13 +141,26 @@ impl RecordFilter {
         }
 
         let new_horizon = if needs_horizon { Some(self.delete_horizon) } else { horizon };
-        rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
+        rebuild(header, batch, new_horizon, |record| self.fate(record, horizon) == Fate::Retained)
+            .map(FilterResult::Rewritten)
     }
 
-    /// Returns whether a record is the latest of its key, and is not a tombstone that has reached `horizon`.
-    fn should_retain(&self, record: &Record<'_>, horizon: Option<Timestamp>) -> bool {
-        let is_expired = record.value.is_none() && horizon.is_some_and(|horizon| horizon <= self.now);
-        !is_expired && record.key.is_some_and(|key| !self.offset_map.is_superseded(key, record.offset))
+    /// Decides about a record in a batch with this delete horizon.
+    fn fate(&self, record: &Record<'_>, horizon: Option<Timestamp>) -> Fate {
+        if record.key.is_none_or(|key| self.offset_map.is_superseded(key, record.offset)) {
+            return Fate::Superseded;
+        }
+
+        // The horizon may be another replica's. The omissions are recorded before the segments are swapped, and must
+        // never include a tombstone whose value a crash could leave in the log.
+        let is_clean_tombstone = record.value.is_none() && record.offset < self.first_dirty;
+        let has_expired = is_clean_tombstone && horizon.is_some_and(|horizon| self.has_expired(record.offset, horizon));
+        if has_expired { Fate::Expired } else { Fate::Retained }
+    }
+
+    /// Returns whether the tombstone or marker at `offset` has reached its horizon, and no follower needs it.
+    fn has_expired(&self, offset: Offset, horizon: Timestamp) -> bool {
+        horizon <= self.now && offset < self.retained_from
     }
 
     /// Returns whether a batch's header must stay in the log.

@@ -28,8 +28,8 @@
 //! ends, its segments must stay in place, so retention skips the log. Truncation, deletion and shutdown abandon the
 //! round.
 //!
-//! As in Apache Kafka, each replica compacts on its own. A replica that lags by more than `delete.retention.ms` can
-//! therefore miss a tombstone. It can also receive a transaction's records but miss the marker.
+//! As in Apache Kafka, each replica compacts on its own. The log records the tombstones and markers that have expired
+//! as its [omissions](super::omissions), so that a follower notices if it has missed any.
 
 mod filter;
 mod mapping;
@@ -167,6 +167,8 @@ impl Log {
             Round::Rewriting(rewriting) => rewriting,
         };
 
+        // A follower may have started to copy the log since the last job.
+        rewriting.filter.retained_from = self.retained_from(job.retained_from);
         if rewriting.advance(self, budget)? == Progress::Paused {
             return Ok(paused.pause(Round::Rewriting(rewriting)));
         }
@@ -194,7 +196,7 @@ impl Log {
         save(mapping.first_dirty)?;
         self.record_compaction()?;
 
-        let filter = RecordFilter::new(self, mapping.offset_map, now, self.config().delete_retention_ms);
+        let filter = RecordFilter::new(self, mapping.offset_map, mapping.first_dirty, now);
         Ok(Rewriting::new(self, mapping.segments, filter))
     }
 

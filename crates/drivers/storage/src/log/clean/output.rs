@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::StorageError;
+use ottla_protocol::log::{Omissions, StorageError};
 
 use crate::error::IoResultExt;
 use crate::files::names::{CLEANED, FileKind, append_suffix};
-use crate::index::AbortedEntry;
+use crate::index::{AbortedEntry, IndexChecksum};
 use crate::log::Log;
 use crate::segment::remove_if_exists;
 use crate::{Disk, DiskFile, FileMode};
@@ -26,6 +26,9 @@ pub(super) struct Output {
     log: CleanedFile,
     /// The transaction index file, created when the first entry is written.
     txn_index: Option<CleanedFile>,
+    pub(super) txn_checksum: IndexChecksum,
+    /// The tombstones and markers that were dropped because they have expired.
+    pub(super) omitted: Omissions,
     /// Whether the output differs from its first source segment.
     pub(super) is_changed: bool,
     /// Whether a transaction marker was dropped.
@@ -37,7 +40,17 @@ impl Output {
         let disk = Arc::clone(&log.shared.disk);
         let dir = log.dir.clone();
         let log = CleanedFile::create(&*disk, &FileKind::Log.path(&dir, base))?;
-        Ok(Self { disk, dir, base, log, txn_index: None, is_changed: false, has_dropped_marker: false })
+        Ok(Self {
+            disk,
+            dir,
+            base,
+            log,
+            txn_index: None,
+            txn_checksum: IndexChecksum::default(),
+            omitted: Omissions::default(),
+            is_changed: false,
+            has_dropped_marker: false,
+        })
     }
 
     pub(super) fn write(&mut self, batch: &[u8]) -> Result<(), StorageError> {
@@ -52,6 +65,7 @@ impl Output {
                 none.insert(CleanedFile::create(&*self.disk, &FileKind::TransactionIndex.path(&self.dir, self.base))?)
             }
         };
+        self.txn_checksum.add(entry);
         file.write(&entry.encode())
     }
 

@@ -17,7 +17,7 @@ use crate::log::Log;
 pub(super) struct Rewriting {
     /// The groups of segments that remain. Each group becomes one segment.
     groups: VecDeque<Vec<SealedSegment>>,
-    filter: RecordFilter,
+    pub(super) filter: RecordFilter,
     /// The position in the first group.
     scan: Scan,
     /// The incomplete output of the first group, while the round is paused.
@@ -103,7 +103,9 @@ impl Rewriting {
                 // transactions keep their index entries (KAFKA-13727).
                 let kind = scan.classify(log, sealed, &found, &batch)?;
                 let is_end = scan.segment + 1 == group.len() && found.end() == cursor.state.size_bytes;
-                let result = filter.filter_batch(log, &found.header, &batch, kind, is_end).map_err(corrupt)?;
+                let result = filter
+                    .filter_batch(log, &found.header, &batch, kind, is_end, &mut output.omitted)
+                    .map_err(corrupt)?;
                 write_batch(&batch, kind, &result, output, budget)?;
             }
 

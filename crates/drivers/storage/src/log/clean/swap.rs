@@ -14,16 +14,17 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::StorageError;
+use ottla_protocol::log::{Omissions, StorageError};
 
 use super::Log;
 use super::output::Output;
 use super::range::SealedSegment;
 use crate::disk::Entry;
 use crate::error::{IoResultExt, corrupt, into_fatal};
-use crate::files::bounds::Extent;
+use crate::files::bounds::{Bounds, Extent};
 use crate::files::names::{CLEANED, FileKind, SWAP, append_suffix, parse_segment_file};
 use crate::files::producer_snapshot;
+use crate::index::IndexChecksum;
 use crate::segment::{BatchScanner, Segment, Step, remove_if_exists};
 use crate::{Disk, FileMode};
 
@@ -34,8 +35,14 @@ impl Log {
         let base = first.base;
 
         // This extent holds whether or not a crash rolls the swap back.
-        let either = Extent { base, end: next_base, size_bytes: first.size_bytes().min(output.size_bytes()) };
-        self.shrink_bounds(&|bounds| bounds.replace(either)).inspect_err(|_| output.abandon())?;
+        let either =
+            Extent { base, end: next_base, size_bytes: first.size_bytes().min(output.size_bytes()), txn_index: None };
+        let omissions = self.derived().omissions().and(output.omitted);
+        let change = |bounds: &mut Bounds| {
+            bounds.replace(either);
+            bounds.omissions = omissions;
+        };
+        self.shrink_bounds(&change).inspect_err(|_| output.abandon())?;
         self.mark_modified();
 
         for SealedSegment { segment, .. } in group {
@@ -56,7 +63,7 @@ impl Log {
             install(self.disk(), &self.dir, FileKind::TransactionIndex, base)?;
         }
 
-        self.load_swapped_segment(base, next_base)
+        self.load_swapped_segment(base, next_base, output.txn_checksum, omissions)
     }
 
     /// Durably renames the output's files from `.cleaned` to `.swap`. After that, recovery rolls the swap forward.
@@ -73,8 +80,15 @@ impl Log {
     }
 
     /// Indexes the new segment at `base`, and puts it in the place of the segments in `base..next_base`.
-    fn load_swapped_segment(&self, base: Offset, next_base: Offset) -> Result<(), StorageError> {
+    fn load_swapped_segment(
+        &self,
+        base: Offset,
+        next_base: Offset,
+        txn_checksum: IndexChecksum,
+        omissions: Omissions,
+    ) -> Result<(), StorageError> {
         let (segment, _) = Segment::load(&self.shared, &self.dir, base, next_base)?;
+        segment.txn_index.expect(Some(txn_checksum));
         self.grow_bounds(&|bounds| bounds.replace(segment.extent(next_base)))?;
 
         let indexed = segment.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
@@ -84,6 +98,7 @@ impl Log {
         let from = segments.partition_point(|segment| segment.base < base);
         let to = segments.partition_point(|segment| segment.base < next_base);
         segments.splice(from..to, [segment.into()]);
+        self.derived.set_omissions(omissions);
         self.removals.fetch_add(1, Ordering::AcqRel);
 
         // The new segment is installed even if the disk is too full for its indexes, because the source segments are

@@ -12,7 +12,6 @@ use super::range::SealedSegment;
 use crate::index::AbortedEntry;
 use crate::log::Log;
 use crate::log::control::ControlBatch;
-use crate::log::read::aborted_in;
 
 /// The role of a batch with respect to transactions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,9 +47,7 @@ pub(super) struct TransactionTracker {
 impl TransactionTracker {
     /// Loads the aborted transactions that overlap the next segment of the scan.
     pub(super) fn enter(&mut self, log: &Log, sealed: &SealedSegment) -> Result<(), StorageError> {
-        let base = sealed.segment.base;
-        let entries = log.with_segments(|| aborted_in(&log.segments_from(base), base, sealed.next_base));
-        let entries = entries.or_else(|error| log.on_corrupt_txn_index(base, error))?;
+        let entries = log.aborted_after_rebuilds(sealed.segment.base, sealed.next_base)?;
         self.aborted = entries.into_iter().map(|entry| ((entry.producer_id, entry.last_offset), entry)).collect();
         Ok(())
     }
@@ -63,8 +60,8 @@ impl TransactionTracker {
     /// Classifies the next batch.
     ///
     /// # Errors
-    /// Fails if a marker contradicts the transaction index. The index has no checksum, and trusting it could replace
-    /// committed records with aborted ones.
+    /// Fails if a marker contradicts the transaction index. Trusting the index could replace committed records with
+    /// aborted ones.
     pub(super) fn classify(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<BatchKind, String> {
         if header.attributes.is_control() {
             return self.classify_control(header.base_offset, batch);

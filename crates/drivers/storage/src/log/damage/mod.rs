@@ -5,15 +5,17 @@
 //! [`Trust`](crate::segment::Trust) has the states.
 //!
 //! The producer state and the transaction indexes are derived from the batches. If they were derived while batches
-//! were damaged, or if they contradict the batches, they are rebuilt once no damage is left ([`rebuild`]).
+//! were damaged, or if they contradict the batches, they are rebuilt once no damage is left ([`rebuild`]). So is
+//! a single transaction index that is not known to be intact ([`txn_index`]).
 //!
-//! Every operation here holds `cleaning`, which keeps the segments in place. Only sealed segments are modified, so
-//! appends continue.
+//! Every operation here holds `cleaning`, which keeps the segments in place. Only the batches of sealed segments are
+//! modified, so appends continue.
 
 mod indexes;
 mod rebuild;
 mod repair;
 mod scrub;
+mod txn_index;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -25,6 +27,7 @@ use ottla_protocol::records::BatchHeader;
 
 use self::repair::is_made_up;
 pub(crate) use self::scrub::LogScrubber;
+pub(super) use self::txn_index::IndexRebuild;
 use super::Log;
 use crate::FileMode;
 use crate::damage::remove_indexes;
@@ -39,7 +42,8 @@ impl Log {
     /// Returns whether [`Log::examine`] has work to do.
     pub(crate) fn needs_examination(&self) -> bool {
         let damage = self.derived().damage();
-        self.first_suspect().is_some() || (damage.rebuild_from.is_some() && damage.ranges.is_empty())
+        let is_rebuild_due = damage.rebuild_from.is_some() || self.first_index_to_rebuild().is_some();
+        self.first_suspect().is_some() || (is_rebuild_due && damage.ranges.is_empty())
     }
 
     /// Scans one suspect segment, or rebuilds the derived state of one segment. Returns a description of the files that
@@ -60,13 +64,22 @@ impl Log {
         if !damage.ranges.is_empty() {
             return Ok(None);
         }
-        let Some(from) = damage.rebuild_from else { return Ok(None) };
+        if let Some(from) = damage.rebuild_from {
+            paused_round.abandon();
+            return self.rebuild_segment(from);
+        }
 
-        paused_round.abandon();
-        self.rebuild_segment(from)
+        let Some(segment) = self.first_index_to_rebuild() else { return Ok(None) };
+        let was_wrong = self.rebuild_txn_index(&segment)? == IndexRebuild::Replaced;
+        Ok(was_wrong.then(|| format!("the transaction index of {}", segment.path().display())))
     }
 
-    fn first_suspect(&self) -> Option<Arc<Segment>> {
+    fn first_index_to_rebuild(&self) -> Option<Arc<Segment>> {
+        let segments = self.segments.read().clone();
+        segments.into_iter().find(|segment| segment.txn_index.awaits_rebuild())
+    }
+
+    pub(super) fn first_suspect(&self) -> Option<Arc<Segment>> {
         self.segments.read().iter().find(|segment| segment.is_suspect()).cloned()
     }
 
@@ -166,6 +179,7 @@ impl Log {
         change()?;
 
         let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
+        new.txn_index.expect(old.txn_index.checksum());
         let is_damaged = !damage.is_empty();
         new.update_health(|health| health.damage = damage);
 

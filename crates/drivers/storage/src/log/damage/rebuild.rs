@@ -8,34 +8,14 @@ use ottla_protocol::log::{ProducerTable, StorageError, StorageErrorKind};
 
 use crate::coverage;
 use crate::disk::replace_file;
-use crate::error::{IoResultExt, corrupt};
+use crate::error::IoResultExt;
 use crate::files::names::{FileKind, REBUILD_MARKER};
 use crate::files::producer_snapshot::{self, Snapshot};
-use crate::index::AbortedEntry;
 use crate::log::Log;
 use crate::log::recover::{latest_snapshot, replay};
-use crate::log::transaction_check::TransactionCheck;
 use crate::segment::{Segment, remove_if_exists};
 
 impl Log {
-    /// Compares the transactions that have ended in `check` with `entries`, the result of a lookup from `from` on,
-    /// and returns the entries.
-    ///
-    /// # Errors
-    /// Requests a rebuild and fails if they contradict each other, or if the lookup has found an index corrupt.
-    pub(in crate::log) fn check_aborted(
-        &self,
-        check: &mut TransactionCheck,
-        from: Offset,
-        entries: Result<Vec<AbortedEntry>, StorageError>,
-    ) -> Result<Vec<AbortedEntry>, StorageError> {
-        let entries = entries.or_else(|error| self.on_corrupt_txn_index(from, error))?;
-        let Some(first_offset) = check.take_contradiction(&entries) else { return Ok(entries) };
-        let reason =
-            format!("the transaction indexes contradict the marker of the transaction at offset {first_offset}");
-        self.on_corrupt_txn_index(from, corrupt("read", self.dir.display(), &reason))
-    }
-
     /// Returns `error`, after requesting a rebuild from `from` if the error reports corruption.
     pub(in crate::log) fn on_corrupt_txn_index<T>(&self, from: Offset, error: StorageError) -> Result<T, StorageError> {
         if error.kind == StorageErrorKind::Corrupt && !self.has_moved() {
@@ -63,14 +43,15 @@ impl Log {
         let Some(mut producers) = self.producers_at(segment.base)? else { return Ok(None) };
         if let Some(next_base) = next_base {
             let mut entries = Vec::new();
-            replay(&mut producers, &segments, segment.base..next_base, |entry| entries.extend(entry.encode()))?;
+            replay(&mut producers, &segments, segment.base..next_base, |entry| entries.push(entry))?;
             if segment.is_suspect() {
                 // The replay has met damage, which must be repaired first.
                 return Ok(None);
             }
 
             self.replace_snapshots(segment.base, next_base, &producers)?;
-            self.replace_txn_index(segment, next_base, &entries)?;
+            self.replace_txn_index(segment, &entries)?;
+            self.record_txn_index(segment)?;
         }
 
         if !is_last_step {
@@ -87,17 +68,6 @@ impl Log {
 
         self.finish_rebuild(producers)?;
         Ok(Some(format!("the transaction indexes and the producer state of {}", self.dir.display())))
-    }
-
-    /// Replaces the transaction index of a sealed segment with the encoded `entries`. Without entries, it has no file.
-    fn replace_txn_index(&self, segment: &Segment, next_base: Offset, entries: &[u8]) -> Result<(), StorageError> {
-        let path = FileKind::TransactionIndex.path(&self.dir, segment.base);
-        self.reload(segment, next_base, Vec::new(), || {
-            if entries.is_empty() {
-                return remove_if_exists(self.disk(), &path);
-            }
-            replace_file(self.disk(), &path, entries).context("write", &path)
-        })
     }
 
     /// Installs `producers`, the rebuilt state at the log end offset, and withdraws the request for a rebuild.

@@ -65,6 +65,10 @@ impl Log {
         }
 
         let Some(next_base) = self.seal(&segment, save)? else { return Ok(0) };
+        if self.may_add_omissions(&segment, damage, &replacement) {
+            self.record_omissions(self.derived().omissions().and_any_below(replacement.next_offset))?;
+        }
+
         segment.set_marked(true)?;
         if self.may_change_transactions(&segment, damage, &replacement) {
             self.request_rebuild(segment.base)?;
@@ -104,6 +108,14 @@ impl Log {
         let is_transactional = replacement.headers.iter().any(|header| header.attributes.is_transactional());
         let adds_bytes = damage.bytes.end - damage.bytes.start < replacement.len();
         is_transactional && (self.allows_gaps_in(segment.base) || adds_bytes)
+    }
+
+    /// Returns whether the source may have removed a tombstone or a marker that the damaged bytes had.
+    fn may_add_omissions(&self, segment: &Segment, damage: &Damage, replacement: &Replacement) -> bool {
+        let start = damage.offsets.start.max(self.offsets().start);
+        let record_count: i64 = replacement.headers.iter().map(|header| i64::from(header.record_count)).sum();
+        let lacks_records = record_count < replacement.next_offset.get() - start.get();
+        lacks_records && self.gaps().is_compacted && !replacement.restores_all_of(segment, damage)
     }
 
     /// Extends the target range over the following nearby ranges that `records` reach.

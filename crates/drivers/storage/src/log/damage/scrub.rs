@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{StorageError, StorageErrorKind};
+use ottla_protocol::log::StorageError;
 
 use super::SaveCheckpoint;
 use super::indexes::IndexCheck;
@@ -12,8 +12,6 @@ use crate::coverage;
 use crate::damage::{install_copy, write_copy};
 use crate::error::{IoResultExt, ignore_full_disk, into_fatal};
 use crate::log::Log;
-use crate::log::read::aborted_in;
-use crate::log::transaction_check::TransactionCheck;
 use crate::segment::{Boundary, Damage, Expected, Found, Segment, TrustEvent, Verifier};
 
 /// A scan of a suspect segment checks this often whether it must abort, in bytes.
@@ -27,9 +25,8 @@ pub(crate) struct LogScrubber {
     /// The log end offset when the scrubber reached the log. Otherwise a fast producer could keep it there forever.
     end_offset: Offset,
     scan: Option<SegmentScan>,
-    transactions: TransactionCheck,
-    /// The log's counts of truncations and of segment removals at the last step.
-    changes: (u64, u64),
+    /// The log's count of truncations at the last step.
+    truncations: u64,
 }
 
 /// The progress of a scan of one segment, which covers the batches that the segment had at the start.
@@ -49,8 +46,7 @@ impl LogScrubber {
     /// Starts with the segment that contains `from`.
     pub(crate) fn new(log: &Log, from: Offset) -> Self {
         let end_offset = log.offsets().end;
-        let transactions = TransactionCheck::default();
-        Self { next_offset: from, end_offset, scan: None, transactions, changes: (0, 0) }
+        Self { next_offset: from, end_offset, scan: None, truncations: 0 }
     }
 
     pub(crate) fn is_done(&self) -> bool {
@@ -63,12 +59,9 @@ impl LogScrubber {
         let _cleaning = log.cleaning.lock();
         log.check_not_aborted()?;
 
-        let changes = log.changes();
-        let was_truncated = changes.0 != self.changes.0;
-        if changes != self.changes {
-            self.changes = changes;
-            self.transactions = TransactionCheck::default();
-        }
+        let (truncations, _) = log.changes();
+        let was_truncated = truncations != self.truncations;
+        self.truncations = truncations;
 
         let segments = {
             // Wait for an append in progress, because the segments that it creates may still be rolled back.
@@ -83,9 +76,12 @@ impl LogScrubber {
         let paused = self.scan.take().filter(|scan| !was_truncated && Arc::ptr_eq(&scan.segment, segment));
         let is_first_step = paused.is_none();
         let mut scan = paused.unwrap_or_else(|| SegmentScan::new(log, segment));
+        if is_first_step {
+            segment.txn_index.scrub();
+        }
 
         let is_missing = segment.is_file_missing()?;
-        let read_bytes = if is_missing { 0 } else { scan.advance(log, &mut self.transactions, max_bytes)? };
+        let read_bytes = if is_missing { 0 } else { scan.advance(log, max_bytes)? };
 
         if is_missing || scan.has_new_findings() || (is_first_step && log.has_corrupt_snapshot(segment)?) {
             segment.suspect_anywhere();
@@ -94,10 +90,6 @@ impl LogScrubber {
             return Ok(read_bytes);
         }
 
-        if !scan.is_done {
-            // The rest of the segment is skipped, and may hold the markers of the open transactions.
-            self.transactions = TransactionCheck::default();
-        }
         self.next_offset = next_offset;
 
         if self.is_done() || scan.has_corrected_epochs {
@@ -137,7 +129,7 @@ impl SegmentScan {
     }
 
     /// Scans about `max_bytes`, and returns the number of bytes.
-    fn advance(&mut self, log: &Log, transactions: &mut TransactionCheck, max_bytes: u64) -> Result<u64, StorageError> {
+    fn advance(&mut self, log: &Log, max_bytes: u64) -> Result<u64, StorageError> {
         let start = self.at.position;
         let file = self.segment.file_for_scrubbing(start.saturating_add(max_bytes), self.is_active)?;
         let mut verifier = Verifier::new(file, self.expected.clone(), self.at);
@@ -149,12 +141,8 @@ impl SegmentScan {
                         self.indexes.observe(&batch);
                     }
                     self.has_corrected_epochs |= log.correct_epoch(&batch.header);
-                    transactions.observe(&self.segment, &batch)?;
                 }
-                Some(Found::Damage(damage)) => {
-                    *transactions = TransactionCheck::default();
-                    self.damage.push(damage);
-                }
+                Some(Found::Damage(damage)) => self.damage.push(damage),
                 None => self.is_done = true,
             }
         }
@@ -162,11 +150,6 @@ impl SegmentScan {
         self.at = verifier.boundary();
         if self.is_done && self.damage.is_empty() {
             self.indexes.finish(!self.is_active, log.config().index_interval_bytes);
-        }
-
-        if let Some(first) = transactions.first_ended() {
-            let entries = aborted_in(&log.segments_from(first), first, self.at.next_offset);
-            log.check_aborted(transactions, first, entries).map(drop).or_else(ignore_corruption)?;
         }
 
         Ok(self.at.position - start)
@@ -235,10 +218,9 @@ impl Log {
     /// Scans a whole segment, and records its damage.
     fn scan_segment(&self, segment: &Arc<Segment>) -> Result<SegmentScan, StorageError> {
         let mut scan = SegmentScan::new(self, segment);
-        let mut transactions = TransactionCheck::default();
         while !scan.is_done {
             self.check_not_aborted()?;
-            scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
+            scan.advance(self, ABORT_CHECK_BYTES)?;
         }
 
         // Failed reads are damage only if the device still works.
@@ -280,8 +262,4 @@ impl Log {
         self.sync_dir(&self.dir)?;
         Ok(false)
     }
-}
-
-fn ignore_corruption(error: StorageError) -> Result<(), StorageError> {
-    if error.kind == StorageErrorKind::Corrupt { Ok(()) } else { Err(error) }
 }

@@ -6,17 +6,20 @@ use ottla_protocol::log::StorageError;
 use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
-use super::transactions::Replayed;
 use crate::coverage;
 use crate::error::IoResultExt;
+use crate::files::bounds::Bounds;
 use crate::segment::{Segment, Step, TrustEvent};
 
 impl Recovery<'_> {
     /// Returns the segments. After a clean shutdown, also returns the log end offset, if the last batches confirm it.
-    pub(super) fn load(&self, marked: &OrdSet<Offset>) -> Result<(Vec<Segment>, Option<Offset>), StorageError> {
+    pub(super) fn load(
+        &self,
+        marked: &OrdSet<Offset>,
+        bounds: Option<&Bounds>,
+    ) -> Result<(Vec<Segment>, Option<Offset>), StorageError> {
         let mut clean_end = None;
         let mut segments = Vec::with_capacity(self.bases.len());
-        let mut replayed = Replayed::default();
         for (at, base) in self.bases.iter().enumerate() {
             let next = self.bases.get(at + 1).copied();
             let (segment, is_indexed) = Segment::load(self.shared, self.dir, *base, next.unwrap_or(*base))?;
@@ -24,19 +27,9 @@ impl Recovery<'_> {
                 segment.update_trust(TrustEvent::Marked);
             }
 
+            self.expect_txn_index(&segment, next, bounds)?;
+
             let has_indexes = is_indexed || self.was_never_written(&segment);
-            segments.push(segment);
-
-            if !has_indexes && self.recovery_point() > *base {
-                // Rebuild the transaction index whenever another index is missing. A lost transaction index cannot be
-                // detected directly, because a segment without aborts has no such file. Rebuild it first: otherwise,
-                // after a second crash, recovery could find the other indexes complete and trust an incomplete
-                // transaction index.
-                let end = next.map_or(self.recovery_point(), |next| next.min(self.recovery_point()));
-                self.rebuild_txn_index(&segments, end, &mut replayed)?;
-            }
-
-            let segment = segments.last().expect("the segment was just added");
             if !has_indexes && self.is_sealed_and_flushed(next) {
                 coverage::RECOVERY_REBUILDS_INDEXES.hit();
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
@@ -45,11 +38,41 @@ impl Recovery<'_> {
                 // index, so that recovery scans the whole segment and rebuilds both.
                 segment.clear_offset_index()?;
             } else if next.is_none() && self.checkpointed.is_clean {
-                clean_end = self.find_end(segment)?;
+                clean_end = self.find_end(&segment)?;
             }
+
+            segments.push(segment);
         }
 
         Ok((segments, clean_end))
+    }
+
+    /// Gives a transaction index its checksum, if the bounds cover all the entries that recovery does not add again.
+    fn expect_txn_index(
+        &self,
+        segment: &Segment,
+        next_base: Option<Offset>,
+        bounds: Option<&Bounds>,
+    ) -> Result<(), StorageError> {
+        let index = &segment.txn_index;
+        if let Some(extent) = bounds.and_then(|bounds| bounds.extent(segment.base)) {
+            index.expect(extent.txn_index);
+            return Ok(());
+        }
+
+        let kept_below = next_base.map_or(self.recovery_point(), |next_base| next_base.min(self.recovery_point()));
+        if kept_below <= segment.base {
+            return index.truncate(segment.base).context("truncate", index.file().path());
+        }
+
+        if let Some(prefix) = bounds.and_then(|bounds| bounds.checkpointed)
+            && prefix.base == segment.base
+            && prefix.end >= kept_below
+        {
+            index.file().truncate(prefix.checksum.count as usize).context("truncate", index.file().path())?;
+            index.expect(Some(prefix.checksum));
+        }
+        Ok(())
     }
 
     /// Returns whether `segment` is the only segment of a log that was never written. It needs no index files.

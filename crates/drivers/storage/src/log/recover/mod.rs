@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
 
-pub(super) use self::producers::{latest_snapshot, replay};
+pub(super) use self::producers::{for_each_batch, latest_snapshot, replay};
 use super::listing::Listing;
 use super::{LogOffsets, Shared};
 use crate::Disk;
@@ -145,7 +145,7 @@ impl Recovery<'_> {
         let bounds = listing.bounds.as_ref().filter(|bounds| bounds.first_base.is_some());
         self.epochs = bounds.map_or(&self.checkpointed_epochs, |bounds| &bounds.epochs).clone();
 
-        let (mut segments, clean_end) = self.load(&listing.marked)?;
+        let (mut segments, clean_end) = self.load(&listing.marked, bounds)?;
         // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
         self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(clean_end)?;
 

@@ -127,7 +127,7 @@ pub(super) fn replay_selected(
 }
 
 /// Visits the batches that lie entirely within `range`. Skips corrupt headers, which make their segment suspect.
-pub(super) fn for_each_batch(
+pub(in crate::log) fn for_each_batch(
     segments: &[impl Borrow<Segment>],
     range: Range<Offset>,
     mut visit: impl FnMut(&Segment, &BatchInfo) -> Result<(), StorageError>,
@@ -160,7 +160,7 @@ pub(super) fn for_each_batch(
 /// Like `apply`, but verifies the batch's CRC first and skips a corrupt batch.
 ///
 /// Flushed data can still be corrupt. Wrong producer state could make the broker drop a new batch as a duplicate.
-pub(super) fn apply_unverified(
+fn apply_unverified(
     producers: &mut ProducerTable,
     segment: &Segment,
     batch: &BatchInfo,

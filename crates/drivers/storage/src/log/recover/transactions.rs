@@ -7,9 +7,7 @@ use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{ProducerTable, StorageError};
 
 use super::Recovery;
-use super::producers::{apply_unverified, for_each_batch, replay, replay_selected};
-use crate::error::{IoResultExt, into_fatal};
-use crate::log::append::index_aborted;
+use super::producers::{for_each_batch, replay_selected};
 use crate::segment::Segment;
 
 /// The initial size, in offsets, of the backward search for the start of a transaction.
@@ -18,8 +16,8 @@ const FIRST_LOOKBACK_OFFSETS: i64 = 64;
 const LOOKBACK_GROWTH: i64 = 8;
 
 /// The producer state after all batches below `at`.
-#[derive(Debug, Default)]
-pub(super) struct Replayed {
+#[derive(Debug)]
+struct Replayed {
     producers: ProducerTable,
     at: Offset,
 }
@@ -77,40 +75,6 @@ impl Recovery<'_> {
         }
 
         Ok(Replayed { producers, at: snapshot_at })
-    }
-
-    /// Durably adds the missing entries below `end` to the last segment's transaction index.
-    ///
-    /// `replayed` carries the producer state from one call to the next, so that a log without snapshots is replayed
-    /// only once.
-    pub(super) fn rebuild_txn_index(
-        &self,
-        segments: &[Segment],
-        end: Offset,
-        replayed: &mut Replayed,
-    ) -> Result<(), StorageError> {
-        let Some(segment) = segments.last() else { return Ok(()) };
-        let index = &segment.txn_index;
-        let path = segment.txn_index.file().path();
-        index.truncate_invalid(end).context("truncate", path)?;
-
-        let from = index.last_offset().context("read", path)?.map_or(segment.base, Offset::next);
-        if producers_with_markers(segments, from..end)?.is_empty() {
-            return Ok(());
-        }
-
-        let (producers, at) = self.find_snapshot(from)?;
-        if at >= replayed.at {
-            *replayed = Replayed { producers, at };
-        }
-
-        replay(&mut replayed.producers, segments, replayed.at..from, drop)?;
-        for_each_batch(segments, from..end, |segment, batch| {
-            index_aborted(segment, apply_unverified(&mut replayed.producers, segment, batch)?)
-        })?;
-        replayed.at = end;
-        index.file().sync().context("flush", path)?;
-        self.shared.disk.sync_dir(self.dir).map_err(into_fatal).context("flush", self.dir)
     }
 }
 

@@ -68,7 +68,7 @@ impl RemoteStorage {
             let batches =
                 batches_from(end, &bytes, plan, rewrite).ok_or_else(|| damaged(&key, "a batch is invalid"))?;
             let logs = Arc::clone(&self.logs);
-            end = self.blocking(move || append(&logs, &LogWrite { log, batches, now }, start..end)).await?;
+            end = self.blocking(move || append(&logs, &LogWrite::new(log, batches, now), start..end)).await?;
         }
 
         let logs = Arc::clone(&self.logs);
@@ -182,7 +182,7 @@ fn finish(
 
     let aborted_transactions = batches.len();
     let end =
-        if batches.is_empty() { offsets.end } else { logs.append(&LogWrite { log, batches, now })?.log_end_offset };
+        if batches.is_empty() { offsets.end } else { logs.append(&LogWrite::new(log, batches, now))?.log_end_offset };
     logs.flush(log, end)?;
     logs.update_high_watermark(log, end);
 

@@ -32,7 +32,13 @@ fn with_records(count: usize) -> Broker {
 /// Lets `delete.retention.ms` pass on the wall clock, and compacts the log.
 fn clean(broker: &mut Broker) {
     broker.now.wall = Timestamp::new(broker.now.wall.get() + RETENTION_MS + 1);
-    let job = LogClean { log: LOG, now: broker.now.wall, dedupe_buffer_bytes: 1 << 16, max_io_bytes: 1 << 30 };
+    let job = LogClean {
+        log: LOG,
+        now: broker.now.wall,
+        dedupe_buffer_bytes: 1 << 16,
+        max_io_bytes: 1 << 30,
+        retained_from: None,
+    };
     clean_to_end(&broker.node, &job).unwrap();
 }
 

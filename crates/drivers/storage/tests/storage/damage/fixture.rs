@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{
-    AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogRead, LogRepair, LogScrub, LogState, OffsetQuery,
-    StorageError, StorageErrorKind, Verification,
+    AbortedTransaction, CleanupPolicy, LogConfig, LogRead, LogRepair, LogScrub, LogState, OffsetQuery, StorageError,
+    StorageErrorKind, Verification,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, ProducerBatch, TransactionResult, batches};
 use ottla_storage::{CrashKind, Disk as _, FileMode, LogManager, MemDisk};
@@ -81,8 +81,7 @@ impl Replica {
         replica.node().update_high_watermark(LOG, at(END));
         assert!(replica.node().run_housekeeping(Timestamp::new(0)).is_empty());
         if topic == Topic::Compacted {
-            let job =
-                LogClean { log: LOG, now: Timestamp::new(0), dedupe_buffer_bytes: 1 << 20, max_io_bytes: u64::MAX };
+            let job = whole_round(Timestamp::new(0));
             assert!(replica.node().clean(&job).unwrap().cleaned.is_some());
         }
         // Restart, so that the active segment has index files too.

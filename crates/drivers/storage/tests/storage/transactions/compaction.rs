@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
-use ottla_protocol::log::{LogScrub, StorageErrorKind};
+use ottla_protocol::log::StorageErrorKind;
 use ottla_protocol::records::empty_batch;
 use ottla_storage::{FaultPlan, Operation};
 
@@ -258,7 +258,7 @@ fn old_snapshot_does_not_reopen_a_transaction_whose_marker_was_removed() {
 }
 
 #[test]
-fn lost_transaction_index_fails_the_round_until_it_is_rebuilt() {
+fn lost_transaction_index_is_rebuilt_before_the_round() {
     let mut log = Fixture::new();
     log.plain("a=0");
     log.transactional(0, "a=1");
@@ -266,10 +266,6 @@ fn lost_transaction_index_fails_the_round_until_it_is_rebuilt() {
     log.seal();
     log.node.stop(1).unwrap();
     log.restart(CrashKind::Process, |disk| remove_files(disk, ".txnindex", 0));
-    assert_eq!(log.try_clean(0, LARGE_BUFFER_BYTES).unwrap_err().kind, StorageErrorKind::Corrupt);
-    log.restart(CrashKind::Process, |_| {});
-    let job = LogScrub { now: Timestamp::new(0), max_bytes: 0, interval_ms: 0 };
-    assert!((0..10).any(|_| log.node.scrub(&job).unwrap().rebuilt.is_some()));
     assert_eq!(log.compact(0), ["a=0", "empty", "Abort"]);
 }
 

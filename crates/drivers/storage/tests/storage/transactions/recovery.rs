@@ -151,14 +151,15 @@ fn read_uses_only_the_index_entries_near_its_range() {
             with_aborted: true,
             verification: Verification::Required,
         };
-        log.node.read(&read).map(|slice| slice.aborted.iter().map(|it| it.first_offset.get()).collect::<Vec<_>>())
+        let slice = log.node.read(&read).unwrap();
+        (slice.aborted.iter().map(|it| it.first_offset.get()).collect::<Vec<_>>(), slice.needs_examination)
     };
-    assert_eq!(aborted(0, 600).unwrap(), (0..600).step_by(2).collect::<Vec<_>>());
-    // Corrupt an entry near each end of the index, so that a lookup fails if it scans that far.
+    assert_eq!(aborted(0, 600), ((0..600).step_by(2).collect(), false));
+    // Corrupt an entry near each end of the index, so that a lookup asks for a rebuild if it scans that far.
     let index = log.disk.open(&files(&log.disk, ".txnindex")[0], FileMode::Write).unwrap();
     for entry in [1, COUNT - 2] {
         index.write_at(entry * ENTRY_BYTES, &[IoSlice::new(&[0xff])]).unwrap();
     }
-    assert_eq!(aborted(301, 305).unwrap(), [300, 302, 304]);
-    assert_eq!(aborted(0, 600).unwrap_err().kind, StorageErrorKind::Corrupt);
+    assert_eq!(aborted(301, 305), (vec![300, 302, 304], false));
+    assert_eq!(aborted(0, 600), ((0..600).step_by(2).collect(), true));
 }

@@ -138,7 +138,7 @@ impl Disk {
             let header = *BatchView::parse(&bytes).unwrap().header();
             let batch =
                 ottla_protocol::log::PendingBatch::parse(bytes, header.base_offset, header.leader_epoch.unwrap());
-            self.append(LogWrite { log: LogId::METADATA, batches: Vec::from_iter(batch), now: Default::default() });
+            self.append(LogWrite::new(LogId::METADATA, Vec::from_iter(batch), Default::default()));
         }
     }
 
