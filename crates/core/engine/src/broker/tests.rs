@@ -9,6 +9,7 @@ mod health;
 mod idle_followers;
 mod list_offsets;
 mod log_start;
+mod omissions;
 mod probes;
 mod read_ahead;
 mod reassignments;

@@ -12,6 +12,7 @@ use ottla_protocol::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 use ottla_protocol::records::{BatchError, batches};
 
 use super::Replica;
+use super::omissions::Source;
 use super::progress::Advance;
 use super::state::acks::Completion;
 use super::state::tail::InFlight;
@@ -92,7 +93,13 @@ impl Replica {
     /// # Errors
     ///
     /// Fails if the batches are malformed or overlap this log. Nothing is appended, and the caller should fetch again.
-    pub(crate) fn append_fetched(&mut self, bytes: &Bytes, now: Now, effects: &mut Effects) -> Result<(), String> {
+    pub(crate) fn append_fetched(
+        &mut self,
+        bytes: &Bytes,
+        source: Source,
+        now: Now,
+        effects: &mut Effects,
+    ) -> Result<(), String> {
         let mut pending = Vec::new();
         let mut end = self.next_offset();
         let mut must_lower_start = false;
@@ -136,8 +143,14 @@ impl Replica {
         let size_bytes = pending.iter().map(|batch| batch.summary.size_bytes).sum();
         let cause = self.leader().map_or(Cause::Node, Cause::Leader);
         let has_transaction = pending.iter().any(|batch| batch.summary.is_transactional);
+        let source = self.omissions_of(source, &pending);
         self.tail.push(InFlight { base, end, size_bytes, producer_id: None, has_transaction, is_fetched: true, cause });
-        effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(self.log, pending, now.wall))));
+        effects.push(Effect::Disk(DiskJob::Append(LogWrite {
+            log: self.log,
+            batches: pending,
+            now: now.wall,
+            source,
+        })));
         Ok(())
     }
 

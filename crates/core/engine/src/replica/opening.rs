@@ -130,8 +130,12 @@ impl Replica {
     }
 
     pub(super) fn start_truncation(&mut self, job: DiskJob, effects: &mut Effects) {
+        self.start_reopening(ReopenReason::Truncation, job, effects);
+    }
+
+    pub(super) fn start_reopening(&mut self, reason: ReopenReason, job: DiskJob, effects: &mut Effects) {
         if !self.flusher.postpone_truncation() {
-            self.availability.begin_reopen(ReopenReason::Truncation);
+            self.availability.begin_reopen(reason);
             effects.push(Effect::Disk(job));
         }
     }
@@ -146,10 +150,11 @@ impl Replica {
         events: &mut Events<'_>,
     ) -> Advance {
         let was_truncating = self.is_truncating();
+        let is_refetch = self.availability.is_emptying_for_refetch();
         self.availability.on_opened();
 
         if was_truncating {
-            self.on_truncated(state, events);
+            self.on_truncated(state, is_refetch, events);
             self.flush_if_due(now, effects);
         } else if state.log_end_offset == self.log_end_offset() {
             self.tail.reset(state.log_end_offset);
@@ -176,7 +181,7 @@ impl Replica {
     }
 
     /// Resets the offsets after a truncation.
-    fn on_truncated(&mut self, state: &LogState, events: &mut Events<'_>) {
+    fn on_truncated(&mut self, state: &LogState, is_refetch: bool, events: &mut Events<'_>) {
         let was_empty = self.log_start_offset() == self.log_end_offset();
         let committed_end = self.high_watermark();
         let end = state.log_end_offset;
@@ -189,7 +194,7 @@ impl Replica {
         events.report(Cause::Node, || EventKind::LogTruncated { part: self.name.clone(), node, to: end, bytes: 0 });
 
         // Report the loss if committed records were truncated, for example after an unclean leader election.
-        if end < committed_end && !was_empty {
+        if end < committed_end && !was_empty && !is_refetch {
             let part = self.name.clone();
             events.report(Cause::Node, || EventKind::LossDetected { part, node, expected: committed_end, got: end });
         }

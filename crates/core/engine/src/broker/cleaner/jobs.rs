@@ -50,10 +50,13 @@ impl Cleaner {
         let max_io_bytes = (rate * JOB_SECONDS).clamp(*JOB_BYTES.start(), *JOB_BYTES.end()) as u64;
         let threads = cx.config.log_cleaner_threads;
         while let Some(log) = self.begin(threads as usize) {
-            let replica = shared.replicas.get(log);
-            if replica.is_some_and(|replica| replica.is_online() && replica.config.log.cleanup_policy.compact) {
+            if let Some(replica) = shared.replicas.get(log)
+                && replica.is_online()
+                && replica.config.log.cleanup_policy.compact
+            {
                 let dedupe_buffer_bytes = cx.config.memory.dedupe_buffer_bytes / u64::from(threads.max(1));
-                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes, retained_from: None };
+                let retained_from = replica.retained_from(cx.now.mono);
+                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes, retained_from };
                 cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
             } else {
                 self.end(log);

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{LogId, OffsetAndEpoch};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
+use ottla_protocol::log::{LogId, OffsetAndEpoch, Omissions};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::interface::event::{Cause, EventKind};
 use crate::interface::peer::{CallId, FetcherId};
 use crate::primitives::coverage;
-use crate::replica::{Proposer, Replica, Replicas};
+use crate::replica::{Proposer, Replica, Replicas, Source};
 
 /// How long a new replica tries to skip the remote records that its leader still has, before it copies them.
 const SKIP_TIMEOUT_MS: i64 = 5000;
@@ -142,6 +142,15 @@ impl Fetchers {
             return None;
         }
 
+        let omissions = Omissions::read(&data.unknown_tagged_fields);
+        if omissions.is_some_and(|omissions| replica.may_have_missed(omissions)) {
+            if !refetch(replica, log_start_offset, id.leader, cx) {
+                partition.backoff.record_failure(now.mono, delays);
+            }
+            fetcher.session.rejoin(log);
+            return None;
+        }
+
         let bytes: Bytes = data.records.as_ref().and_then(|records| records.in_memory().cloned()).unwrap_or_default();
         if is_throttled(replica, cx) {
             self.throttle.record(now.mono, bytes.len() as u64);
@@ -149,7 +158,10 @@ impl Fetchers {
             self.throttle.record_exempt(now.mono, bytes.len() as u64);
         }
 
-        if let Err(reason) = replica.append_fetched(&bytes, now, cx.effects) {
+        let high_watermark = Offset::from_wire(data.high_watermark);
+        let undescribed = Source::Undescribed { high_watermark: high_watermark.unwrap_or_default() };
+        let source = omissions.map_or(undescribed, Source::Described);
+        if let Err(reason) = replica.append_fetched(&bytes, source, now, cx.effects) {
             partition.backoff.record_failure(now.mono, delays);
             let part = replica.name.clone();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader: id.leader, reason });
@@ -158,7 +170,7 @@ impl Fetchers {
 
         partition.backoff.forget_failures();
         replica.propose_log_start(Proposer::Leader, log_start_offset, cx.effects);
-        Some(LeaderProgress { high_watermark: Offset::from_wire(data.high_watermark)?, is_served: true })
+        Some(LeaderProgress { high_watermark: high_watermark?, is_served: true })
     }
 
     /// Resolves `OFFSET_OUT_OF_RANGE`. If the local log extends past the leader's log end offset, it is truncated. If
@@ -209,6 +221,27 @@ impl Fetchers {
             }
         }
     }
+}
+
+/// Empties the log of a follower that may have missed a tombstone or a marker. Returns `false` if that has to wait.
+fn refetch(replica: &mut Replica, leader_log_start: Offset, leader: NodeId, cx: &mut Context<'_>) -> bool {
+    // The controller may elect such a replica at any time, and counts on its records. It cannot really lack a committed
+    // tombstone, so this node's metadata is usually just out of date.
+    let node = cx.config.node_id;
+    let partition = cx.image.partition(replica.log);
+    let is_electable =
+        partition.is_some_and(|it| it.isr.contains(&node) || it.eligible_leader_replicas.contains(&node));
+    if is_electable || !replica.refetch(leader_log_start, cx.effects) {
+        return false;
+    }
+
+    coverage::FOLLOWER_REFETCHES_COMPACTED_LOG.hit();
+    let part = replica.name.clone();
+    let reason = "the leader has removed tombstones or transaction markers that this replica may have missed, so it \
+                  copies the whole log again"
+        .into();
+    cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
+    true
 }
 
 /// Returns whether a new replica should skip the records in remote storage instead of copying them (KIP-1023). It gives

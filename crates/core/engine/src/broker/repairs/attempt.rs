@@ -15,6 +15,7 @@ use ottla_protocol::log::{
     DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket, Verification,
 };
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
 
@@ -57,8 +58,9 @@ pub(super) struct Attempt {
     remote_read: Option<Ticket>,
     /// Whether all replicas that were asked have reported that they lack the range.
     is_lacking: bool,
-    /// A replica that has given the records up or compacted them away, and an empty batch for their offsets.
-    given_up: Option<(NodeId, Bytes)>,
+    /// A replica whose batches are used only if all others lack the range, and those batches. It has given the records
+    /// up or compacted them away, or may have records that are deleted by now.
+    last_resort: Option<(NodeId, Bytes)>,
 }
 
 impl Repairs {
@@ -73,7 +75,7 @@ impl Repairs {
             call: None,
             remote_read: None,
             is_lacking: true,
-            given_up: None,
+            last_resort: None,
         };
 
         let offsets = &attempt.range.offsets;
@@ -148,7 +150,7 @@ impl Repairs {
         }
 
         if attempt.is_lacking
-            && let Some((source, batch)) = attempt.given_up.take()
+            && let Some((source, batch)) = attempt.last_resort.take()
         {
             self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx);
         } else {
@@ -179,7 +181,13 @@ impl Repairs {
             return self.resume(shared, cx);
         }
 
-        if let Some(records) = records {
+        let is_outdated = data.zip(shared.replicas.get(attempt.log)).is_some_and(|(data, it)| is_outdated(data, it));
+        if let Some(records) = records
+            && is_outdated
+        {
+            attempt.last_resort = attempt.source.map(|source| (source, records.clone()));
+            self.ask_next_source(attempt, shared, cx);
+        } else if let Some(records) = records {
             self.on_batches_fetched(attempt, records, shared, cx);
         } else {
             let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
@@ -224,7 +232,7 @@ impl Repairs {
         let is_empty = |header: &BatchHeader| !is_compacted && header.record_count == 0 && header.producer_id.is_none();
         let mut headers = batches(records).map_while(Result::ok).map(|batch| *batch.header()).peekable();
         if let Some(empty) = headers.next_if(is_empty) {
-            attempt.given_up = attempt.source.map(|source| (source, records.slice(..empty.size_bytes as usize)));
+            attempt.last_resort = attempt.source.map(|source| (source, records.slice(..empty.size_bytes as usize)));
             return self.ask_next_source(attempt, shared, cx);
         }
 
@@ -234,7 +242,7 @@ impl Repairs {
             && first.base_offset > attempt.range.offsets.start.max(log_start)
         {
             let gap = BatchBuilder::new().base_offset(attempt.range.offsets.start).last_offset_delta(0).build();
-            attempt.given_up = attempt.source.map(|source| (source, gap));
+            attempt.last_resort = attempt.source.map(|source| (source, gap));
         }
 
         let len: usize = headers.take_while(|header| !is_empty(header)).map(|it| it.size_bytes as usize).sum();
@@ -299,6 +307,12 @@ fn read_from_store(attempt: &mut Attempt, replica: &Replica, cx: &mut Context<'_
 /// be mixed with committed ones.
 fn may_copy(replica: &Replica, range: &DamagedRange) -> bool {
     replica.is_leader() || range.offsets.end <= replica.high_watermark()
+}
+
+/// Returns whether the source of a response may have missed a tombstone or a marker that `replica` no longer has.
+fn is_outdated(source: &PartitionData, replica: &Replica) -> bool {
+    let omitted_end = replica.derived().omissions().end.min(replica.log_end_offset());
+    Offset::from_wire(source.high_watermark).is_some_and(|high_watermark| high_watermark < omitted_end)
 }
 
 /// Returns the read of a damaged range, if remote storage has its first record.

@@ -14,7 +14,7 @@ const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 
 impl Fixture {
     /// Opens the log with [`DAMAGED`] unreadable, and with all records committed.
-    fn damaged(replicas: &[i32]) -> (Self, DerivedStateWriter) {
+    pub(super) fn damaged(replicas: &[i32]) -> (Self, DerivedStateWriter) {
         Self::damaged_at(replicas, vec![DAMAGED])
     }
 
@@ -31,7 +31,7 @@ impl Fixture {
     }
 
     /// Responds to the pending repair fetch with an error, or with batches.
-    fn respond_to_repair(&mut self, result: Result<Bytes, ErrorCode>) {
+    pub(super) fn respond_to_repair(&mut self, result: Result<Bytes, ErrorCode>) {
         let calls = &mut self.cluster.node.calls;
         let call = calls.remove(calls.iter().position(|call| call.id.link == Link::Repair).expect("a repair fetch"));
         let error_code = result.as_ref().err().map_or(0, |it| it.code());
@@ -50,7 +50,7 @@ impl Fixture {
     }
 }
 
-fn batch_at(offset: i64) -> Bytes {
+pub(super) fn batch_at(offset: i64) -> Bytes {
     let mut batch = BatchBuilder::new().base_offset(Offset::new(offset));
     batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
     batch.build()

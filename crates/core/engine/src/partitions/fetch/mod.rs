@@ -190,7 +190,7 @@ impl Fetches {
         let mut failed = false;
         for (index, result) in slots.into_iter().zip(results) {
             let slot = &mut fetch.slots[index];
-            match result {
+            match result.and_then(|read| plan::check_refetch_source(read, slot, &fetch.requester, replicas)) {
                 Ok(read) => slot.read = Some(read),
                 Err(error) => {
                     let code = plan::read_error_code(&error, slot.lookup.as_ref().ok(), &fetch.requester, replicas);

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind, Verification};
+use ottla_protocol::log::{LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Verification};
 
 use super::followers::Follower;
 use super::partition::{PartitionLookup, Redirect};
@@ -243,6 +243,25 @@ fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, im
     let is_stale_epoch =
         follower.broker_epoch.is_some_and(|epoch| registered.is_some_and(|registered| epoch < registered));
     if is_stale_epoch { Err(ErrorCode::NotLeaderOrFollower) } else { Ok(()) }
+}
+
+/// Fails a read whose omissions could make a follower empty its log, while the leader's own log is damaged. The
+/// follower may have the only intact copy of those records.
+pub(super) fn check_refetch_source(
+    read: ReadSlice,
+    slot: &Slot,
+    requester: &FetchRequester,
+    replicas: &Replicas,
+) -> Result<ReadSlice, StorageError> {
+    let (Ok(found), Some(omissions)) = (&slot.lookup, read.omissions) else { return Ok(read) };
+    let may_refetch = requester.follower.is_some() && found.log_start_offset < found.from && found.from < omissions.end;
+    let is_damaged = || replicas.get(found.log).is_some_and(|replica| !replica.derived().damage().ranges.is_empty());
+
+    if may_refetch && is_damaged() {
+        let detail = "the log has damage that must be repaired first".into();
+        return Err(StorageError { kind: StorageErrorKind::Corrupt, log_dir: None, detail });
+    }
+    Ok(read)
 }
 
 /// Maps a failed read to an error code. A read of damaged records leaves the partition online.

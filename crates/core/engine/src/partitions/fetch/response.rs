@@ -38,6 +38,12 @@ impl Fetch {
         let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
         for slot in slots {
             let mut data = partition_data(&slot, requester.isolation);
+            if requester.follower.is_some()
+                && let Some(omissions) = slot.read.as_ref().and_then(|read| read.omissions)
+            {
+                omissions.write(&mut data.unknown_tagged_fields);
+            }
+
             if let Some(session) = &mut session {
                 visited.push((slot.request.key(), Visit::of(&slot)));
                 let has_changed = session.record_result(&slot.request, &data);

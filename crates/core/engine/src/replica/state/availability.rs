@@ -9,6 +9,8 @@ pub(crate) enum ReopenReason {
     DiskFull,
     /// A follower is truncating its log to match the leader's.
     Truncation,
+    /// A follower is emptying its log to copy the leader's, which has all its committed records.
+    Refetch,
 }
 
 #[derive(Debug, Default)]
@@ -53,7 +55,11 @@ impl Availability {
     }
 
     pub(crate) const fn is_truncating(&self) -> bool {
-        matches!(self.phase, Phase::Reopening(ReopenReason::Truncation))
+        matches!(self.phase, Phase::Reopening(ReopenReason::Truncation | ReopenReason::Refetch))
+    }
+
+    pub(crate) const fn is_emptying_for_refetch(&self) -> bool {
+        matches!(self.phase, Phase::Reopening(ReopenReason::Refetch))
     }
 
     pub(crate) const fn is_offline(&self) -> bool {

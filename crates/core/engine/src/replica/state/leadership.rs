@@ -234,6 +234,12 @@ impl Leadership {
         })
     }
 
+    /// Returns the lowest log end offset among the followers that have fetched in the last `within_ms`.
+    pub(crate) fn lowest_recent_end(&self, within_ms: i64, now: Mono) -> Option<Offset> {
+        let is_recent = |follower: &&Follower| follower.last_fetch.is_some_and(|it| now <= it.at.plus_ms(within_ms));
+        self.followers.values().filter(is_recent).filter_map(|follower| follower.log_end_offset).min()
+    }
+
     /// Returns the followers that are kept out of the ISR, in order.
     pub(crate) fn excluded(&self) -> impl Iterator<Item = NodeId> {
         self.followers.iter().filter(|(_, follower)| follower.is_excluded).map(|(node, _)| *node)

@@ -16,6 +16,7 @@ use crate::interface::effect::Effect;
 use crate::interface::event::Events;
 use crate::metadata::HostedPartition;
 use crate::primitives::time::Now;
+use crate::replica::Source;
 
 const OTHER: NodeId = NodeId::new(2);
 
@@ -47,7 +48,7 @@ fn log_of(epochs: &[i32]) -> LogState {
 
 impl Harness {
     fn take(&mut self, bytes: &Bytes) -> Result<(), alloc::string::String> {
-        self.replica.append_fetched(bytes, NOW, &mut self.effects)
+        self.replica.append_fetched(bytes, Source::Undescribed { high_watermark: Offset::ZERO }, NOW, &mut self.effects)
     }
 
     /// Takes the requested appends, as the base offset and bytes of each batch.

@@ -9,7 +9,7 @@ use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp,
 };
-use ottla_protocol::log::{FlushScope, LogState};
+use ottla_protocol::log::{FlushScope, LogState, Omissions};
 use ottla_protocol::records::{CheckedBatch, ProducerBatch};
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
@@ -521,4 +521,21 @@ fn a_leader_reports_a_pending_loss_once_with_the_offset_at_which_its_epoch_began
     let unchanged = IsrOutcome::Changed { leader_epoch: loss.leader_epoch, partition_epoch, isr: nodes(&[1]) };
     b.apply_outcome(1, &unchanged, after(1));
     assert_eq!(b.proposed(after(2)), None);
+}
+
+#[test]
+fn tombstones_are_retained_for_a_follower_until_it_has_been_silent_for_their_retention() {
+    let log = LogState { log_end_offset: Offset::new(10), ..empty_log() };
+    let mut h = Harness::of(&state(1, LEADER_EPOCH, 1, &[1]), 1, None, log);
+    h.log.set_omissions(Omissions::any_below(Offset::new(5)));
+    let retained_from = |h: &Harness, ms| h.replica.retained_from(after(ms).mono).map(Offset::get);
+    assert_eq!(retained_from(&h, 0), None);
+
+    h.fetched(2, 7, after(0));
+    assert_eq!(retained_from(&h, 0), Some(7));
+
+    // This follower is copying the log, so the omissions must not change at all.
+    h.fetched(3, 4, after(0));
+    let retention_ms = h.replica.config.log.delete_retention_ms.unsigned_abs();
+    assert_eq!([retained_from(&h, retention_ms), retained_from(&h, retention_ms + 1)], [Some(0), None]);
 }
