@@ -117,6 +117,7 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::DeadLetterIsDropped => &["wrong-dead-letter"],
         InjectedBug::ExpiredLockIsHonored => &["unlocked-acknowledgement"],
         InjectedBug::StartOffsetRegresses => &["start-offset-regress"],
+        InjectedBug::OmissionsAreNotSent => &["divergence"],
         InjectedBug::HealingDropsReplicas => &["wrong-healing"],
         InjectedBug::StopIgnoresMinIsr => &["unsafe-stop"],
     }
@@ -193,6 +194,16 @@ fn healing_that_drops_replicas_is_detected_by_expected_check() {
     let bug = InjectedBug::HealingDropsReplicas;
     let features = Features::only(Some(3), &[Feature::SelfHealing, Feature::Crashes]);
     let plan = |seed| Plan { bug, work_us: 4_000_000, fault_every_us: 500_000, ..Plan::new(seed, &features) };
+
+    let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
+    assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");
+}
+
+#[test]
+fn random_seeds_keep_a_replica_away_until_it_misses_a_tombstone() {
+    let bug = InjectedBug::OmissionsAreNotSent;
+    let features = Features::only(Some(3), &[Feature::ExpiringTombstones]);
+    let plan = |seed| Plan { bug, ..Plan::new(seed, &features) };
 
     let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
     assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");

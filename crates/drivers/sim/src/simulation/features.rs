@@ -78,6 +78,8 @@ pub enum Feature {
     Compaction,
     /// That topic's `cleanup.policy` changes back and forth, and nodes restart without their cleaner checkpoints.
     PolicyChanges,
+    /// Keys are deleted, and nodes stay down for longer than `delete.retention.ms`.
+    ExpiringTombstones,
     /// An admin client deletes records.
     DeletedRecords,
     /// An admin client deletes and re-creates topics.
@@ -139,6 +141,7 @@ const PROBABILITIES: &[(Feature, u64)] = &[
     (Feature::LogMoves, 50),
     (Feature::BatchedSteps, 50),
     (Feature::Compaction, 33),
+    (Feature::ExpiringTombstones, 30),
     (Feature::DeletedRecords, 33),
     (Feature::RecreatedTopics, 30),
     (Feature::AddedPartitions, 35),
@@ -208,7 +211,7 @@ impl Feature {
     /// Returns the feature that this one builds on, if any.
     const fn prerequisite(self, replicas: Option<i16>) -> Option<Self> {
         match self {
-            Self::PowerLosses | Self::NoFlushes => Some(Self::Crashes),
+            Self::PowerLosses | Self::NoFlushes | Self::ExpiringTombstones => Some(Self::Crashes),
             Self::UnflushedLosses => Some(Self::NoFlushes),
             Self::DroppedFsyncs => Some(Self::PowerLosses),
             Self::VoterChanges => Some(Self::SeveralControllers),
@@ -239,6 +242,7 @@ impl Feature {
             | Self::SelfHealing
             | Self::Maintenance
             | Self::Removals
+            | Self::ExpiringTombstones
             | Self::MixedReplication => Some(2),
             Self::DamagedLogs | Self::SwappedDisks | Self::SickNode | Self::Growth => Some(3),
             _ => None,

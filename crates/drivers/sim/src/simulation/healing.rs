@@ -14,9 +14,11 @@ use crate::history::Excuse;
 const QUIET_US: u64 = 8 * HEALING_INTERVAL_MS * 1000;
 
 impl Simulation {
-    /// May keep a node down for longer than self-healing waits. Returns whether a fault was injected.
+    /// May keep a node down for longer than self-healing waits, or than tombstones last. Returns whether a fault was
+    /// injected.
     pub(super) fn maybe_lose_node(&mut self, at: usize) -> bool {
-        if !(self.plan.heals && self.plan.has_crashes && self.machines[at].is_running() && self.faults.chance(1, 4)) {
+        let has_long_absences = self.plan.heals || self.plan.expires_tombstones;
+        if !(has_long_absences && self.plan.has_crashes && self.machines[at].is_running() && self.faults.chance(1, 4)) {
             return false;
         }
 

@@ -57,6 +57,8 @@ pub enum InjectedBug {
     LogDirFailureIsIgnored,
     /// Compaction treats some distinct keys as equal.
     KeysCollide,
+    /// A leader does not tell its followers that tombstones and markers have expired.
+    OmissionsAreNotSent,
     /// Retention ignores `cleanup.policy`.
     RetentionIgnoresPolicy,
     /// Some fetch responses omit a batch.

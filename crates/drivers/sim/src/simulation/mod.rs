@@ -69,6 +69,7 @@ mod streams_group;
 #[cfg(test)]
 mod tests;
 mod tiering;
+mod tombstones;
 mod traffic;
 mod transaction_bugs;
 mod wire;

@@ -120,6 +120,8 @@ pub struct Plan {
     pub changes_configs: bool,
     /// Whether an operator changes the first topic's `cleanup.policy`. The checks still treat that topic as compacted.
     pub changes_policy: bool,
+    /// Whether keys are deleted, and tombstones and markers expire while a node is down.
+    pub expires_tombstones: bool,
     /// Whether an operator deletes a group and its offsets.
     pub deletes_groups: bool,
     /// Whether replicas are moved between brokers.
@@ -199,6 +201,7 @@ impl Plan {
             adds_partitions: false,
             changes_configs: false,
             changes_policy: false,
+            expires_tombstones: false,
             deletes_groups: false,
             reassigns: false,
             heals: false,

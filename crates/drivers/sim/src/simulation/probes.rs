@@ -83,6 +83,8 @@ pub(super) enum Purpose {
 pub(super) struct Probes {
     pending: OrdMap<ConnectionId, (usize, Purpose)>,
     pub(super) sent: u64,
+    /// The number of keys that were sent to the topic with the tombstones.
+    pub(super) written_keys: u64,
     pub(super) responses: Vec<ResponseBody>,
     pub(super) replies: Vec<(u64, ResponseBody)>,
     /// The client id of the next probe only.
@@ -145,7 +147,7 @@ impl Simulation {
     /// Sends the probes that the plan calls for, and schedules the next call.
     pub(super) fn on_probe_timer(&mut self) {
         let plan = &self.plan;
-        let has_checks = plan.has_acls || plan.validates_schemas || plan.fills_memory;
+        let has_checks = plan.has_acls || plan.validates_schemas || plan.fills_memory || plan.expires_tombstones;
 
         let drops_replicas = plan.bug == InjectedBug::HealingDropsReplicas;
         let has_moves = plan.reassigns || plan.moves_logs() || drops_replicas;
@@ -176,6 +178,10 @@ impl Simulation {
 
         if self.plan.fills_memory {
             self.flood_memory();
+        }
+
+        if self.plan.expires_tombstones {
+            self.write_and_delete_key();
         }
 
         if self.plan.validates_schemas {

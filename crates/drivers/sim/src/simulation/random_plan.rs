@@ -8,6 +8,7 @@ use super::features::{Feature, Features};
 use super::plan::{IsolationFaults, Plan};
 use super::planned_clients::{PlannedGroup, PlannedShareGroup, PlannedTransactions};
 use super::planned_tiering::PlannedTiering;
+use super::tombstones;
 use crate::planned_topic::PlannedTopic;
 use crate::random::Random;
 
@@ -70,6 +71,7 @@ impl Plan {
             adds_partitions: has(Feature::AddedPartitions),
             changes_configs: has(Feature::ConfigChanges),
             changes_policy: has(Feature::PolicyChanges),
+            expires_tombstones: has(Feature::ExpiringTombstones),
             deletes_groups: has(Feature::DeletedGroups),
             reassigns: has(Feature::Reassignments),
             heals: has(Feature::SelfHealing),
@@ -157,6 +159,9 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
         let configs = &mut topics[0].configs;
         configs.push(("cleanup.policy", "compact".to_owned()));
         configs.push(("min.cleanable.dirty.ratio", format!("0.{}", random.below(7))));
+        if features.has(Feature::ExpiringTombstones) {
+            configs.push(("delete.retention.ms", tombstones::RETENTION_MS.to_owned()));
+        }
 
         match random.below(4) {
             0 => configs.push(("min.compaction.lag.ms", random.between(1, 3_000).to_string())),

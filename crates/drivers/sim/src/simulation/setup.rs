@@ -16,7 +16,7 @@ use ottla_protocol::messages::{
     ResponseBody, UpdateFeaturesRequest,
 };
 
-use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas, share_group};
+use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas, share_group, tombstones};
 use crate::checkers::Anomaly;
 use crate::client::Topic;
 use crate::history::{SHARE_GROUP, TopicIncarnation};
@@ -157,6 +157,7 @@ impl Simulation {
             self.plan.validates_schemas.then(|| schemas::validated_topic(self.plan.replication_factor()).to_wire()),
         );
         topics.extend(share_group::dead_letter_topic(&self.plan).map(|topic| topic.to_wire()));
+        topics.extend(tombstones::topic(&self.plan).map(|topic| topic.to_wire()));
         if self.plan.grows {
             topics.iter_mut().for_each(|topic| topic.replication_factor = -1);
         }

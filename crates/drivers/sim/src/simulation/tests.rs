@@ -9,6 +9,7 @@ mod remote_replay;
 mod scenarios;
 mod sick_node;
 mod tiering;
+mod tombstones;
 mod transactions;
 
 use ottla_engine::Node;

@@ -52,10 +52,7 @@ impl Cluster {
             partitions = *random.pick(&[1, 1, 2]);
         } else if name == COMPACTED {
             configs.extend([("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
-            // As in Kafka, a follower that lags by more than this period misses tombstones.
-            if self.sim.machines.len() == 1 {
-                configs.push(("delete.retention.ms", *random.pick(&["0", "1000"])));
-            }
+            configs.push(("delete.retention.ms", *random.pick(&["0", "1000"])));
         }
 
         let topic = PlannedTopic {

@@ -127,6 +127,9 @@ impl Machine {
             (InjectedBug::AbortedIndexIsLost, _, DiskReport::Read(_, results)) => {
                 results.iter_mut().flatten().for_each(|slice| slice.aborted.clear());
             }
+            (InjectedBug::OmissionsAreNotSent, _, DiskReport::Read(_, results)) => {
+                results.iter_mut().flatten().for_each(|slice| slice.omissions = None);
+            }
             (InjectedBug::SearchOvershoots, _, DiskReport::OffsetFound(_, Ok(Some(found)))) => {
                 found.offset = found.offset.next();
             }

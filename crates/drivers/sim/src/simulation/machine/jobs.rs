@@ -201,8 +201,8 @@ impl Machine {
             let after = dump::load(&process.manager, clean.log);
             match before {
                 Some(before) => {
-                    // Only the topics and clocks of a disaster let tombstones expire.
-                    let expires = self.plan.is_in_disaster();
+                    // The topics and clocks of a disaster let tombstones expire too.
+                    let expires = self.plan.expires_tombstones || self.plan.is_in_disaster();
                     let wrong = compaction::compare(original, &before, &after, round.first_dirty_offset, expires);
 
                     // The contents lack a damaged batch, which may be a key's latest record or a marker.

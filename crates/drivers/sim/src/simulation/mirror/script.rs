@@ -115,10 +115,8 @@ impl Mirroring {
     fn create_topic(&mut self, name: &'static str) -> Checked {
         let mut configs = vec![("segment.ms", "500")];
         if name == COMPACTED {
-            // As in Kafka, a follower that lags by more than this period misses tombstones.
-            let is_short = self.facts.has_short_tombstones && self.testbed.clusters[SOURCE].machines.len() == 1;
             configs.extend([("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
-            configs.push(("delete.retention.ms", if is_short { "3000" } else { "86400000" }));
+            configs.push(("delete.retention.ms", if self.facts.has_short_tombstones { "3000" } else { "86400000" }));
         }
 
         let configs = configs.into_iter().map(|(name, value)| (name, value.to_owned())).collect();
