@@ -35,7 +35,8 @@ pub(crate) fn log(nodes: &[&Addresses], config: &NodeConfig) {
         tracing::info!("Accepting Kafka clients from this machine only; use --listen 0.0.0.0 to accept remote clients");
     }
 
-    let advertised: Vec<String> = nodes.iter().flat_map(|node| node.for_clients()).map(advertised_address).collect();
+    let for_clients = nodes.iter().flat_map(|node| node.for_clients());
+    let advertised: Vec<String> = for_clients.map(|listener| advertised_address(listener, config)).collect();
     for risk in [Risk::NoAuthentication, Risk::NoAuthorizer, Risk::CleartextPasswords] {
         let affected = reachable.iter().filter(|endpoint| endpoint.has(risk, config));
         let open: Vec<String> = affected
@@ -74,10 +75,12 @@ fn endpoints<'a>(node: &'a Addresses, config: &'a NodeConfig) -> Vec<Endpoint<'a
     kafka.chain([http, registry]).collect()
 }
 
-fn advertised_address(listener: &BoundListener) -> String {
-    match &listener.advertised {
-        Some((host, port)) => host_with_port(host, *port),
-        None => "the address each client connects to".to_owned(),
+fn advertised_address(listener: &BoundListener, config: &NodeConfig) -> String {
+    const DIALLED: &str = "the address each client connects to";
+    match listener.advertised.as_ref().map(|(host, port)| host_with_port(host, *port)) {
+        Some(address) if config.has_guessed_address() => format!("{address}, or as the only broker {DIALLED}"),
+        Some(address) => address,
+        None => DIALLED.to_owned(),
     }
 }
 

@@ -59,10 +59,12 @@ pub(crate) async fn complete_config(
     let sole_voter = if is_marked { SoleVoter::IfRecorded } else { SoleVoter::Forbidden };
     let is_id_configured = has_configured_id(&sources);
     let nodes = &node.quorum.bootstrap;
-    let saved = saved_controllers::read(node);
+    // A controller that has lost its role by accident must ask a `--join` node, and is then rejected.
+    let may_be_controller = node.is_controller || implicit.is_some();
+    let saved = saved_controllers::read(node).filter(|saved| may_be_controller || !saved.is_controller);
     let connectors = Connectors::new(&with_saved_overrides(node)?)?;
 
-    let knows_controllers = has_joined_before && (node.is_controller || saved.is_some() || implicit.is_some());
+    let knows_controllers = has_joined_before && (may_be_controller || saved.is_some());
     let previous_owner = if knows_controllers { owner.as_ref() } else { None };
     let cluster = match previous_owner {
         None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
@@ -72,11 +74,11 @@ pub(crate) async fn complete_config(
             // quorum.
             Err(error) => {
                 tracing::info!("{error}; starting with the controllers known from the previous run");
-                // Only a node that has run without the controller role has saved the controllers.
-                if let Some(saved) = saved {
-                    sources.put("controller.quorum.bootstrap.servers", saved, FLAG);
-                } else if let Some(listener) = implicit {
+                if let Some(listener) = implicit.filter(|_| saved.as_ref().is_none_or(|saved| saved.is_controller)) {
                     implicit_controller::add(listener, node, &mut sources);
+                }
+                if let Some(saved) = saved {
+                    sources.put("controller.quorum.bootstrap.servers", saved.servers, FLAG);
                 }
 
                 if !is_id_configured {
@@ -92,7 +94,7 @@ pub(crate) async fn complete_config(
     };
 
     if let Some(listener) = implicit
-        && needs_controller_role(&cluster, node_id(&cluster, owner.as_ref(), node, &sources)?)
+        && needs_controller_role(&cluster, node_id(&cluster, owner.as_ref(), node, &sources)?, has_joined_before)
     {
         implicit_controller::add(listener, node, &mut sources);
     }
@@ -120,9 +122,13 @@ pub(crate) async fn complete_config(
 
 /// Returns whether a node whose role is open becomes a controller. It stays a broker beside dedicated controllers, and
 /// beside those of Apache Kafka.
-fn needs_controller_role(cluster: &Cluster, node_id: i32) -> bool {
+fn needs_controller_role(cluster: &Cluster, node_id: i32, has_joined_before: bool) -> bool {
+    if cluster.controller_ids.contains(&node_id) {
+        return has_joined_before || cluster.has_auto_replication;
+    }
+
     let has_dedicated_controller = cluster.controller_ids.iter().any(|id| !cluster.brokers.contains_key(id));
-    cluster.has_auto_replication && (!has_dedicated_controller || cluster.controller_ids.contains(&node_id))
+    cluster.has_auto_replication && !has_dedicated_controller
 }
 
 fn resolve_node(sources: &Sources) -> anyhow::Result<NodeConfig> {

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_isr, wait_for_voters};
+use super::cluster::{create_topic, join, join_as, join_as_broker, start_first_node, wait_for_isr, wait_for_voters};
 use crate::testkit::{
     Client, Node, PRODUCE_VERSION, TempDir, batch, command, eventually, exit, free_port, poll_until, produce_request,
     run_json, wait_until,
@@ -95,7 +95,7 @@ fn events_are_readable_without_the_controller_and_survive_a_restart_with_a_damag
     const FAILURE: &str = "The process of node 3 ended";
     let dir = TempDir::new("events");
     let first = start_first_node(&dir);
-    let [second, third] = ["2", "3"].map(|id| join(&first, &dir, id));
+    let [second, third] = ["2", "3"].map(|id| join_as_broker(&first, &dir, id));
     let mut client = Client::connect(second.kafka);
     create_topic(&mut client, "orders", &[3, 2]);
     wait_for_isr(&mut client, "orders", 2);

@@ -21,7 +21,12 @@ pub(crate) fn start_first_node(dir: &TempDir) -> Node {
     )
 }
 
-/// Starts a broker that joins through the address logged by `first`.
+/// Starts a node that joins as a broker only, so that `first` stays the only voter.
+pub(crate) fn join_as_broker(first: &Node, dir: &TempDir, id: &str) -> Node {
+    join_as(&["--set=process.roles=broker"], first, dir, id)
+}
+
+/// Starts a node that joins through the address logged by `first`.
 pub(crate) fn join(first: &Node, dir: &TempDir, id: &str) -> Node {
     join_as(&[], first, dir, id)
 }
@@ -75,7 +80,7 @@ fn broker_accepts_writes_and_shuts_down_after_the_controller_stops() {
     assert!(second.lines.find("handover.failed").is_some(), "shutdown must not wait for a stopped controller");
     assert_eq!(second.wait().code(), Some(exit::SUCCESS));
 
-    let alone = Node::start_on(&dir.join("1"), &[]);
+    let alone = Node::start_on(&dir.join("1"), &["--set=process.roles=broker,controller"]);
     let warning = alone.lines.find("ctrl.unreachable").unwrap().to_string();
     assert!(warning.contains("--controller-port"), "{warning}");
 }

@@ -165,8 +165,10 @@ fn only_settings_are_restored() {
 
     for restored in [of_topic, fixture.overrides()] {
         assert!(restored.contains("min.compaction.lag.ms"), "{restored}");
-        // The restore itself marks a drill.
-        for key in keys.iter().filter(|key| key.name != "ottla.remote.storage.read.only") {
+        // The restore itself marks a drill, and the restored cluster keeps the defaults of its source.
+        let is_set_by_restore =
+            |name| ["ottla.remote.storage.read.only", "ottla.auto.replication.enable"].contains(&name);
+        for key in keys.iter().filter(|key| !is_set_by_restore(key.name)) {
             assert!(!restored.contains(key.name), "{restored}");
         }
     }

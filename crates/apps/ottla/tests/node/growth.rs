@@ -215,7 +215,7 @@ fn a_fourth_node_is_no_voter_and_a_chosen_single_replica_is_a_warning() {
 
     let health = command(&["cluster", "health", "-o", "json", "--bootstrap", &machines.address(1)]).output().unwrap();
     let report: Value = serde_json::from_slice(&health.stdout).unwrap();
-    assert!(problem_kinds(&report["items"][0]["problems"]).contains(&"too_few_replicas"), "{report}");
+    assert!(problem_kinds(&report["items"]).contains(&"too_few_replicas"), "{report}");
 
     let is_alerting = |node: &Node| node.get("/metrics").1.contains(r#"kind="too_few_replicas",severity="warning""#);
     wait_until(|| others.iter().chain([&first]).any(is_alerting));
@@ -232,7 +232,23 @@ fn the_first_node_also_rejoins_once_a_spare_has_taken_its_vote() {
 
     machines.destroy(1, &first);
     wait_until(|| machines.items(2, &["broker", "list"])[0]["state"] == "down");
-    machines.start(1).lines.expect("rejoining it");
+    let first = machines.start(1);
+    first.lines.expect("rejoining it");
+}
+
+#[test]
+fn the_first_node_rejoins_at_once_if_it_was_a_follower() {
+    let machines = Machines::new(false);
+    let first = machines.start(1);
+    let _others = [machines.start(2), machines.start(3)];
+    machines.await_health(1);
+    assert!(first.stop().success());
+    let first = machines.start(1);
+    machines.await_health(1);
+
+    machines.destroy(1, &first);
+    let first = machines.start(1);
+    first.lines.expect("rejoining it");
 }
 
 #[test]

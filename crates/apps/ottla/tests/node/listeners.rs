@@ -50,7 +50,7 @@ fn listen_flag_exposes_the_node_and_logs_a_warning() {
     }
     let warning = node.lines.find("reachable from other machines").unwrap();
     assert!(warning["open"].as_str().unwrap().contains(&format!("0.0.0.0:{}", node.kafka.port())), "{warning}");
-    assert_eq!(warning["advertised"], "the address each client connects to");
+    assert!(warning["advertised"].as_str().unwrap().ends_with("the address each client connects to"), "{warning}");
 }
 
 #[test]

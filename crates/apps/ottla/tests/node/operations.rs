@@ -126,14 +126,14 @@ fn a_spare_controller_replaces_a_dead_voter_and_takes_its_replicas() {
     wait_until(|| it.run("cluster voter add 4").0 == exit::SUCCESS);
     it.succeed("cluster voter remove 4 --yes");
     it.await_no_voter(4);
-    it.succeed("config set --cluster ottla.balancer.node.timeout.ms=500");
+    it.succeed("config set --cluster ottla.balancer.mode=recommend ottla.balancer.node.timeout.ms=500");
     it.nodes[1].kill();
     wait_for_isr(&mut Client::connect(it.nodes[0].kafka), "orders", 2);
     it.await_health("ottla cluster heal");
     wait_until(|| it.run("cluster voter remove 3 --dry-run").0 == exit::UNSAFE);
-    assert!(it.orders().1.contains(&2), "the default only recommends");
+    assert!(it.orders().1.contains(&2), "this mode only recommends");
 
-    it.succeed("config set --cluster ottla.balancer.mode=on");
+    it.succeed("config unset --cluster ottla.balancer.mode --yes");
     wait_until(|| it.orders().1 == [4, 3, 1]);
     it.await_no_voter(2);
     // Nodes 1 and 4 are a majority only after the replacement.

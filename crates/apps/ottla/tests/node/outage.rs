@@ -28,7 +28,7 @@ fn start_controller(dir: &TempDir, timeout_ms: u64) -> Node {
 fn start_broker(controller: &Node, dir: &TempDir, id: i32) -> Node {
     let address = controller.kafka.to_string();
     let node_id = format!("node.id={id}");
-    Node::start_on(&dir.join(&id.to_string()), &["--join", &address, "--set", &node_id])
+    Node::start_on(&dir.join(&id.to_string()), &["--join", &address, "--set", &node_id, "--set=process.roles=broker"])
 }
 
 /// Produces a batch and returns its base offset. Retries on errors, because a broker applies metadata slightly later

@@ -31,6 +31,14 @@ impl Home {
         Process::spawn(&mut self.command(data, args)).assert_fails(exit::USAGE, message);
     }
 
+    /// Lets another node join one that runs with `before`, and then restarts that one with `args`.
+    fn assert_rejected_with_peer(&self, data: &str, before: &[&str], args: &[&str], message: &str) {
+        let node = self.start(data, before);
+        self.start("peer", &["--join", &node.join_address()]).kill();
+        node.kill();
+        self.assert_rejected(data, args, message);
+    }
+
     /// Runs a command with the current profile, unless `args` name a cluster.
     #[track_caller]
     fn success(&self, args: &[&str]) -> String {
@@ -118,7 +126,7 @@ fn existing_node_can_be_secured_only_without_peers_and_an_unrelated_profile_is_k
     let open = home.start("data", &[]);
     home.success(&["produce", "orders", "hello", "--create", "-b", &open.kafka.to_string()]);
     assert_eq!(open.stop().code(), Some(exit::SUCCESS));
-    home.assert_rejected("data", &["--secure", "--controller-port", "0"], "docs/reference/security.md");
+    home.assert_rejected_with_peer("other", &[], &["--secure"], "docs/reference/security.md");
 
     home.success(&["profile", "set", "secure", "-b", "other.example:9092"]);
     let node = home.start("data", &["--secure"]);
@@ -170,6 +178,5 @@ fn restored_node_starts_as_a_voter_with_the_credentials_or_the_admin_password_of
     // A restored node that has run without --secure may have peers.
     home.success(&["restore", &url, "--data", &home.0.join("plain")]);
     fs::remove_file(home.0.join("plain/ottla.restricted")).unwrap();
-    home.start("plain", &args[1..]).kill();
-    home.assert_rejected("plain", &args, "created without --secure");
+    home.assert_rejected_with_peer("plain", &args[1..], &args, "created without --secure");
 }

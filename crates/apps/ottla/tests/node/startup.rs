@@ -2,14 +2,14 @@
 
 use std::net::TcpListener;
 
-use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_voters};
+use super::cluster::{create_topic, join_as, join_as_broker, start_first_node, wait_for_voters};
 use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, exit, node_command};
 
 #[test]
 fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
     let dir = TempDir::new("join-node-down");
     let first = start_first_node(&dir);
-    let broker = join(&first, &dir, "4");
+    let broker = join_as_broker(&first, &dir, "4");
     let [second, _third] = ["2", "3"].map(|id| join_as(&["--controller-port", "0"], &first, &dir, id));
     let mut client = Client::connect(second.kafka);
     wait_for_voters(&mut client, 3);
@@ -21,7 +21,7 @@ fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
     assert_eq!(broker.stop().code(), Some(exit::SUCCESS));
     assert_eq!(first.stop().code(), Some(exit::SUCCESS));
 
-    let broker = Node::start_on(&dir.join("4"), &["--join", &address]);
+    let broker = Node::start_on(&dir.join("4"), &["--join", &address, "--set=process.roles=broker"]);
     assert_eq!(broker.lines.find("Node is ready").unwrap()["node_id"], 4);
 }
 

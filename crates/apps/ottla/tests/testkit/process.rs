@@ -193,8 +193,12 @@ impl LogLines {
         let wait =
             self.more.wait_timeout_while(state, TEST_TIMEOUT, |(lines, ended)| !*ended && find_match(lines).is_none());
         let (state, timeout) = wait.unwrap();
-        assert!(!timeout.timed_out(), "no line with {text:?} in {:#?}", state.0);
-        find_match(&state.0)
+        let found = find_match(&state.0);
+
+        // A panic must not poison the lock, because the process prints its lines when it is dropped.
+        drop(state);
+        assert!(!timeout.timed_out(), "no line with {text:?} in {:#?}", self.all());
+        found
     }
 
     /// Like `find`, but the line must exist.

@@ -243,10 +243,10 @@ impl Default for NodeConfig {
 }
 
 impl NodeConfig {
-    /// Returns whether a listener has an advertised address only in case that other nodes join.
+    /// Returns whether the listeners have an advertised address only in case that other nodes join.
     #[must_use]
-    pub fn has_guessed_address(&self, listener: &Listener) -> bool {
-        self.has_implicit_controller && listener.is_wildcard() && !self.properties.contains_key("advertised.listeners")
+    pub fn has_guessed_address(&self) -> bool {
+        self.has_implicit_controller && !self.properties.contains_key("advertised.listeners")
     }
 
     /// Builds a configuration from properties.

@@ -104,7 +104,7 @@ impl View<'_> {
 
     /// The brokers of a cluster must all report the same address for each other, but a lone one need not.
     fn may_advertise_dialled(&self, listener: &Listener) -> bool {
-        listener.advertised.is_none() || (self.config.has_guessed_address(listener) && self.image.brokers.len() == 1)
+        listener.advertised.is_none() || (self.config.has_guessed_address() && self.image.brokers.len() == 1)
     }
 
     /// Returns an active broker to report as the controller. Any broker will do, because every broker accepts

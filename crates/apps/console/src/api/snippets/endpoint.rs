@@ -53,7 +53,7 @@ impl Endpoint {
     fn of_listener(node: &NodeView, listener: &Listener, mechanism: Option<Mechanism>, host: Option<&str>) -> Self {
         let mut address = delegation::address(listener);
         if let Some(host) = host
-            && (listener.advertised.is_none() || node.config.has_guessed_address(listener))
+            && (listener.advertised.is_none() || node.config.has_guessed_address())
             && listener.is_wildcard()
         {
             // Such a listener advertises whichever address a client has connected to.

@@ -172,7 +172,7 @@ impl Raft {
         }
 
         self.send_begin_quorum_epoch(now);
-        self.call_absent_spares(now);
+        self.call_absent_controllers(now);
         self.expire_fetches(now);
         self.expire_change(now);
         self.maybe_update_own_endpoint(now, effects);
@@ -254,7 +254,7 @@ impl Raft {
     pub(super) fn on_begin_epoch_response(&mut self, now: Now, id: CallId, is_acked: bool) {
         let timeouts = self.setup.timeouts;
         let next_at = now.mono.plus_ms(if is_acked { timeouts.fetch_ms } else { timeouts.retry_backoff_ms });
-        self.on_spare_response(id, next_at);
+        self.on_absent_response(id, next_at);
 
         let Role::Leader(leader) = &mut self.role else { return };
         let mut requests = leader.replicas.values_mut().filter_map(|replica| replica.begin_epoch_request.as_mut());

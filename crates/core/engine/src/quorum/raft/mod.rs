@@ -21,7 +21,7 @@
 //! from disk ([`committed`]). Outgoing requests and responses are held back until pending writes of `quorum-state`
 //! complete, unless the disk hangs ([`stalled`]).
 
-mod absent_spares;
+mod absent_controllers;
 mod ballot;
 pub mod batches;
 mod candidate;
@@ -94,7 +94,7 @@ pub use status::QuorumStatus;
 
 use crate::interface::peer::{Call, Endpoint};
 use crate::primitives::snapshot_id::SnapshotId;
-use absent_spares::AbsentSpares;
+use absent_controllers::AbsentControllers;
 use ballot::Ballot;
 use batches::{Batch, Entry};
 use committed::Committed;
@@ -248,7 +248,7 @@ pub struct Raft {
     founders: OrdSet<NodeId>,
     /// Present while this member listens before it founds a cluster ([`founding`]).
     founding: Option<Founding>,
-    absent_spares: AbsentSpares,
+    absent_controllers: AbsentControllers,
     salvage: Salvage,
     survey: Survey,
     repair: Repair,
@@ -297,7 +297,7 @@ impl Raft {
             recovery: None,
             founders: OrdSet::new(),
             founding: None,
-            absent_spares: AbsentSpares::new(),
+            absent_controllers: AbsentControllers::new(),
             salvage: Salvage::default(),
             survey: Survey::default(),
             repair: Repair::default(),
@@ -491,7 +491,7 @@ impl Raft {
         };
         let deadlines =
             [role, self.snapshot_deadline(), self.survey_deadline(), self.salvage_deadline(), self.repair_deadline()];
-        deadlines.into_iter().chain([self.absent_spares_deadline()]).flatten().min()
+        deadlines.into_iter().chain([self.absent_controllers_deadline()]).flatten().min()
     }
 
     /// Takes the next queued event.

@@ -101,7 +101,7 @@ impl Raft {
 
         match response {
             Some(ResponseBody::Vote(body)) => self.on_vote_response(now, id, Some(&body), effects),
-            Some(ResponseBody::BeginQuorumEpoch(_)) => self.on_begin_epoch_response(now, id, true),
+            Some(ResponseBody::BeginQuorumEpoch(body)) => self.on_begin_epoch_response(now, id, body.error_code == 0),
             Some(ResponseBody::EndQuorumEpoch(_)) => self.on_end_epoch_response(now, id, true),
             Some(ResponseBody::Fetch(body)) => self.on_fetch_response(now, id, Some(body), effects)?,
             Some(ResponseBody::FetchSnapshot(body)) => self.on_fetch_snapshot_response(now, id, Some(body), effects)?,
