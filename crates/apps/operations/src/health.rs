@@ -117,7 +117,11 @@ impl Facts {
     async fn add_from_controller(&mut self, admin: &Admin, forwarder: &Admin, metadata: &Metadata) {
         let (quorum, moves) = join(forwarder.describe_quorum(), read_moves(forwarder)).await;
         match &quorum {
-            Ok(quorum) => self.snapshot.quorum = Quorum::Active(voters(quorum)),
+            Ok(quorum) => {
+                self.snapshot.quorum = Quorum::Active(voters(quorum));
+                let waiting = quorum.observers.iter().filter(|observer| observer.is_waiting_to_vote);
+                self.snapshot.waiting_voters = waiting.map(|observer| observer.id).collect();
+            }
             Err(error) if error.is_retriable() => self.snapshot.quorum = Quorum::Leaderless,
             Err(error) => self.warn("the quorum", error),
         }

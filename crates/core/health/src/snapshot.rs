@@ -17,6 +17,8 @@ pub struct Snapshot {
     pub statuses: BTreeMap<NodeId, BrokerStatus>,
     /// The metadata quorum.
     pub quorum: Quorum,
+    /// The controllers that ask to become its voters (KIP-1186).
+    pub waiting_voters: Vec<NodeId>,
     /// The partitions. Those with several replicas that are all in sync matter only for notices.
     pub partitions: Vec<Partition>,
     /// The moves that their throttle keeps from finishing.

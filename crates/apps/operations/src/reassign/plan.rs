@@ -112,7 +112,7 @@ impl From<PlanError> for Error {
                 .hint("`ottla cluster health` names the directory; repair it, and restart its node"),
             PlanError::InvalidReplicas => rejection(Failure::Invalid),
             PlanError::TooFewBrokers { .. } => rejection(Failure::Conflict)
-                .hint("add a broker first, or lower the replication factor with `ottla partition move`"),
+                .hint("add a broker first, or stop this one and drop its replicas with `ottla partition move`"),
             PlanError::NoSpace(_) => rejection(Failure::Conflict).hint("add a broker first, or free disk space"),
         })
     }

@@ -2,21 +2,24 @@
 
 use ottla_access::SecurityProtocol;
 use ottla_server::Addresses;
-use ottla_server::config::{NodeConfig, host_with_port};
+use ottla_server::config::{Listener, NodeConfig, host_with_port};
 
 use crate::secure::Secure;
 
 /// Logs the command with which another node joins, if that is possible.
 pub(crate) fn log(addresses: &Addresses, config: &NodeConfig, secure: Option<&Secure>) {
     let Some(node) = address_to_join(addresses, config) else { return };
+    let is_exposed = config.listeners.iter().any(Listener::is_wildcard);
+    let start = if is_exposed { "ottla start --listen 0.0.0.0" } else { "ottla start" };
+
     if let Some(secure) = secure {
         tracing::info!(
             bundle = %secure.join_bundle().display(),
-            "Other nodes can join with a copy of the bundle, which is secret: ottla start --secure --join-bundle \
+            "Other nodes can join with a copy of the bundle, which is secret: {start} --secure --join-bundle \
              join.bundle --join {node}"
         );
     } else if config.listeners.iter().all(|listener| listener.protocol == SecurityProtocol::Plaintext) {
-        tracing::info!("Other nodes can join with: ottla start --join {node}");
+        tracing::info!("Other nodes can join with: {start} --join {node}");
     } else {
         tracing::info!("Other nodes can join with matching security settings: ottla start --config FILE --join {node}");
     }

@@ -89,8 +89,14 @@ impl Machines {
     }
 
     fn voters(&self, machine: usize) -> usize {
-        let quorum = self.items(machine, &["cluster", "quorum"]);
-        quorum[0]["replicas"].as_array().unwrap().iter().filter(|replica| replica["role"] != "observer").count()
+        let Some(quorum) = self.try_run(machine, &["cluster", "quorum", "-o", "json"]) else { return 0 };
+        let quorum: Value = serde_json::from_str(&quorum).unwrap();
+        quorum["items"][0]["replicas"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|replica| replica["role"] != "observer")
+            .count()
     }
 
     fn isr_sizes(&self, machine: usize, topic: &str) -> Vec<usize> {
@@ -229,6 +235,11 @@ fn the_first_node_also_rejoins_once_a_spare_has_taken_its_vote() {
     machines.await_health(1);
     machines.run(1, &["cluster", "voter", "remove", "1", "--yes"]);
     machines.await_health(2);
+    let replicas = machines.items(2, &["cluster", "quorum"])[0]["replicas"].take();
+    assert!(
+        replicas.as_array().unwrap().iter().all(|it| (it["role"] == "observer") == (it["node"] == 1)),
+        "{replicas}"
+    );
 
     machines.destroy(1, &first);
     wait_until(|| machines.items(2, &["broker", "list"])[0]["state"] == "down");
@@ -247,6 +258,24 @@ fn the_first_node_rejoins_at_once_if_it_was_a_follower() {
     machines.await_health(1);
 
     machines.destroy(1, &first);
+    let first = machines.start(1);
+    first.lines.expect("rejoining it");
+}
+
+#[test]
+fn the_first_node_of_two_rejoins_after_a_recovery() {
+    let machines = Machines::new(false);
+    let first = machines.start(1);
+    machines.write();
+    let second = machines.start(2);
+    wait_until(|| machines.isr_sizes(1, "orders") == [2; 3] && machines.try_run(1, &["cluster", "health"]).is_some());
+    machines.destroy(1, &first);
+    second.kill();
+
+    let recover = ["recover", "--data", &machines.dir.join("2/ottla-data"), "--lost", "1", "--yes"];
+    assert!(command(&recover).output().unwrap().status.success());
+    let second = machines.start(2);
+    second.lines.expect("broker.fenced broker:1");
     let first = machines.start(1);
     first.lines.expect("rejoining it");
 }

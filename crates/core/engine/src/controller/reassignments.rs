@@ -98,7 +98,7 @@ impl Controller {
             }
         };
 
-        next.has_chosen_factor |= chooses_factor(&partition.target_replicas(), &next.target_replicas());
+        next.has_chosen_factor |= self.chooses_factor(&partition.target_replicas(), &next.target_replicas());
         let change = self.plan_reassignment(topic, id, partition, next)?;
         if let Some(change) = change {
             self.emit(change);
@@ -106,6 +106,13 @@ impl Controller {
 
         self.disown_move(name, id);
         Ok(())
+    }
+
+    /// Returns whether a reassignment limits the number of replicas. A move to other brokers does not, because `cluster
+    /// heal`, `broker remove` and other tools move every topic. Nor does giving up brokers that are out of service.
+    fn chooses_factor(&self, before: &[NodeId], after: &[NodeId]) -> bool {
+        let in_service = before.iter().filter(|node| self.status(**node).is_last_resort()).count();
+        after.len() < in_service || after == before
     }
 
     pub(super) fn plan_reassignment(
@@ -160,12 +167,6 @@ impl Controller {
 
         response
     }
-}
-
-/// Returns whether a reassignment limits the number of replicas. A move to other brokers does not: `cluster heal`,
-/// `broker remove` and other tools move every topic.
-fn chooses_factor(before: &[NodeId], after: &[NodeId]) -> bool {
-    after.len() < before.len() || after == before
 }
 
 /// Returns whether `next` keeps a replica that has all committed records, which means a member of the ISR or ELR. If

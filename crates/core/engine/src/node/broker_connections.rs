@@ -70,6 +70,11 @@ impl BrokerConnections {
         lost
     }
 
+    /// Returns whether a broker has lost its connection, and has sent no heartbeat since.
+    pub(super) fn is_probing(&self, broker: NodeId) -> bool {
+        self.due.contains_key(&broker) || self.probes.values().any(|probed| *probed == broker)
+    }
+
     /// Returns when [`Self::send_probes`] is next due.
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         self.due.values().min().copied()

@@ -13,7 +13,9 @@ impl Node {
         let mut running = 0;
         let mut absent = OrdMap::new();
         for (node, controller) in image.controllers.iter().filter(|(node, _)| **node != self.config.node_id) {
-            if !image.brokers.get(node).is_some_and(|broker| broker.is_fenced) {
+            // A node that is wiped and restarted at once answers the probes, and stays unfenced.
+            let is_fenced = image.brokers.get(node).is_some_and(|broker| broker.is_fenced);
+            if !is_fenced && !self.broker_connections.is_probing(*node) {
                 running += 1;
             } else if let Some(listener) = controller.end_points.first() {
                 absent.insert(*node, Endpoint { host: listener.host.clone(), port: listener.port });

@@ -212,7 +212,11 @@ fn recovered_records(image: &Image, lost: &OrdSet<NodeId>) -> Vec<MetadataRecord
     let mut records = image.to_records();
     #[expect(clippy::wildcard_enum_match_arm, reason = "all other metadata stays as it is, including ACLs and users")]
     records.retain_mut(|record| match record {
-        MetadataRecord::RegisterControllerRecord(controller) => !lost.contains(&NodeId::new(controller.controller_id)),
+        // The leader calls a lost broker at this address, in case that it returns with an empty disk (ADR 0045).
+        MetadataRecord::RegisterControllerRecord(controller) => {
+            let node = NodeId::new(controller.controller_id);
+            !lost.contains(&node) || image.brokers.contains_key(&node)
+        }
         MetadataRecord::ProducerIdsRecord(_) => false,
         MetadataRecord::PartitionRecord(partition) => {
             recover_partition(partition, issued.first_epoch(), lost);

@@ -43,7 +43,8 @@ impl Finding for FailedLogins {
         if self.user.is_none() {
             return Remedy::advise(
                 "Give the client the listener's security.protocol and sasl.mechanism, the CA's certificate, and \
-                 valid credentials.",
+                 valid credentials. If it is a node that calls a controller, check that both have the same CA: a first \
+                 node that has lost its disk may have created a second cluster.",
             );
         }
 

@@ -208,14 +208,17 @@ pub(crate) struct TooFewVoters {
     /// Whether the cluster has enough brokers for three voters.
     pub(crate) could_have_three: bool,
     pub(crate) is_static: bool,
+    /// The controllers that ask to become voters.
+    pub(crate) waiting: Vec<NodeId>,
 }
 
 impl Finding for TooFewVoters {
     const TITLE: &str = "Too few voters";
-    const SEVERITY: Severity = Severity::Warning;
+    const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "The cluster has several brokers, but fewer than three voters. Without a controller, no leader \
         is replaced and no ISR shrinks, so the loss of a voter can stop any topic. Two voters beside three or more \
-        brokers are a warning, because the quorum needs both. The other cases are notices. See [Change voters and \
+        brokers are a warning, because the quorum needs both. While a node asks to become a voter, the cluster counts \
+        as degraded. The other cases are notices. See [Change voters and \
         features](../reference/clusters.md#change-voters-and-features).";
     const IS_VISIBLE_TO_NODES: bool = false;
     const LESSON: Option<&str> = Some("explore/run/controller-failover");
@@ -229,10 +232,24 @@ impl Finding for TooFewVoters {
     }
 
     fn severity(&self) -> Severity {
-        if self.nodes.len() > 1 && self.could_have_three { Severity::Warning } else { Severity::Notice }
+        if !self.waiting.is_empty() {
+            Severity::Degraded
+        } else if self.nodes.len() > 1 && self.could_have_three {
+            Severity::Warning
+        } else {
+            Severity::Notice
+        }
     }
 
     fn remedy(&self) -> Remedy {
+        if !self.waiting.is_empty() {
+            return Remedy::advise(format!(
+                "If this lasts, let the other nodes reach the controller port of {}, by default 10093. The active \
+                 controller's log has the address that it tries.",
+                name_nodes("node", &self.waiting)
+            ));
+        }
+
         let join = "Start further nodes with --controller-port and --join, until there are three voters.";
         if !self.is_static {
             return Remedy::advise(join);

@@ -144,6 +144,7 @@ impl Finding for OldDefaults {
         let adopt = Command::new("config set").flag("--cluster").arg(format!("{AUTO_REPLICATION}=true"));
         let text = "Once all nodes run this version, adopt the new defaults. That copies the existing topics to up to \
                     three brokers, and turns on self-healing:";
-        Remedy::run(text, adopt)
+        let restart = "If there are fewer than three voters, restart the nodes that have --join, one at a time.";
+        Remedy::run(text, adopt).then(restart)
     }
 }

@@ -118,7 +118,8 @@ fn check_voters(snapshot: &Snapshot, voters: &[Voter], problems: &mut Vec<Proble
         let nodes = voters.iter().map(|voter| voter.node).collect();
         let could_have_three = snapshot.brokers.len() >= SAFE_REPLICAS;
         let is_static = voters.iter().any(|voter| voter.is_static);
-        problems.push(Problem::new(TooFewVoters { nodes, could_have_three, is_static }));
+        let waiting = snapshot.waiting_voters.clone();
+        problems.push(Problem::new(TooFewVoters { nodes, could_have_three, is_static, waiting }));
     }
 }
 

@@ -598,6 +598,10 @@ fn a_quorum_that_cannot_lose_a_voter_puts_every_topic_at_risk() {
         assert!(orders().voters(count).only(Kind::TooFewVoters).sentence.contains("every topic"));
     }
 
+    let mut unreachable = orders().voters(1);
+    unreachable.0.waiting_voters = vec![NodeId::new(2)];
+    assert_eq!(unreachable.health().status, Status::Degraded);
+
     let sentence = |count| orders().voters(count).kill(3).only(Kind::LaggingVoters).sentence;
     assert!(sentence(3).contains("every topic") && sentence(4).contains("every topic"));
     assert!(!sentence(5).contains("every topic"));

@@ -25,9 +25,9 @@ const MAX_IDLE: Duration = Duration::from_secs(9 * 60);
 const CONNECTION_SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The backoff before a node is contacted again.
 const RECONNECT_DELAYS: Delays = Delays { initial_ms: 50, max_ms: 1000 };
-/// The backoff after a member of the quorum has refused a connection. If it returns with an empty disk, it must be
-/// called within the moment for which it listens before it founds a cluster of its own (ADR 0045).
-const REFUSED_QUORUM_DELAYS: Delays = Delays { initial_ms: 40, max_ms: 40 };
+/// The backoff while a member of the quorum is unreachable. If it returns with an empty disk, it must be called within
+/// the moment for which it listens before it founds a cluster of its own (ADR 0045).
+const ABSENT_MEMBER_DELAYS: Delays = Delays { initial_ms: 40, max_ms: 40 };
 
 /// The connection to one node for one kind of traffic (a `Link`).
 #[derive(Debug)]
@@ -138,8 +138,8 @@ impl Channel {
         let opened = timeout(CONNECTION_SETUP_TIMEOUT, open).await.unwrap_or(Err(PeerError::TimedOut));
         if let Err(error) = &opened {
             let is_for_quorum = matches!(self.link, Link::Quorum | Link::Elections);
-            let is_awaited = is_for_quorum && error.is_connection_refused();
-            self.back_off(if is_awaited { REFUSED_QUORUM_DELAYS } else { RECONNECT_DELAYS });
+            let is_awaited = is_for_quorum && !error.is_rejection();
+            self.back_off(if is_awaited { ABSENT_MEMBER_DELAYS } else { RECONNECT_DELAYS });
         }
         opened
     }

@@ -143,6 +143,16 @@ fn a_reassignment_chooses_the_factor_unless_it_only_moves_or_adds_replicas() {
 }
 
 #[test]
+fn dropping_the_replica_of_a_stopped_broker_chooses_no_factor() {
+    let mut cluster = Cluster::with(&[2], &[]);
+    create(&mut cluster, "orders", DEFAULT);
+    cluster.heartbeat(2, |request| request.want_fence = true);
+
+    assert_eq!(cluster.reassign("orders", Some(vec![1])), 0);
+    assert_eq!(wanted(&cluster, "orders"), [3]);
+}
+
+#[test]
 fn internal_topics_grow_by_their_own_settings() {
     let cases = [
         (OFFSETS, (AUTO_REPLICATION, "false"), 3),

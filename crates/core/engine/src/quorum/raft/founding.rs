@@ -20,7 +20,7 @@ use super::{Fatal, Raft, RaftEvent, messages};
 use crate::interface::effect::{Claim, Effects};
 use crate::primitives::time::{Mono, Now};
 
-/// How long a new node listens, in ms. The members of a quorum repeat a refused call several times within it.
+/// How long a new node listens, in ms. The members of a quorum repeat a failed call several times within it.
 const LISTEN_MS: i64 = 200;
 /// How long it waits for a leader once another member has called, in ms. That covers several elections.
 const AWAIT_LEADER_MS: i64 = 15_000;

@@ -159,6 +159,9 @@ impl Raft {
     }
 
     pub(super) fn tick_leader(&mut self, now: Now, effects: &mut Effects) {
+        // A founder was elected with an empty log, and is no longer a voter when it resigns after its removal.
+        self.remember_voting();
+
         let needed = self.other_voters_needed();
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let has_lost_quorum = leader.check_quorum_deadline(needed).is_some_and(|at| at <= now.mono);
