@@ -95,6 +95,7 @@ fn describe_key(node: &mut Node, kind: i8, name: &str, key: &str) -> DescribeCon
 fn incremental_alter_rejects_invalid_requests_like_kafka() {
     let mut node = Node::new();
     node.request(7, create("t", 1));
+    assert_eq!(alter(&mut node, BROKER, "", &[(SET, "ottla.auto.replication.enable", Some("false"))]), 0);
     let long = "x".repeat(40_000);
     let rows: Vec<(i8, &str, Vec<Op<'_>>, i16)> = vec![
         (TOPIC, "none", vec![(SET, "retention.ms", Some("1"))], 3),
@@ -379,7 +380,7 @@ fn describe_configs_returns_topic_broker_and_default_configs() {
     alter(&mut node, BROKER, "", &[(SET, "log.retention.ms", Some("5000"))]);
     let defaults = describe(&mut node, BROKER, "", None).configs;
     let defaults: Vec<_> = defaults.iter().map(|config| (config.name.as_str(), config.config_source)).collect();
-    assert_eq!(defaults, [("log.retention.ms", 3), ("min.insync.replicas", 3)]);
+    assert_eq!(defaults, [("log.retention.ms", 3), ("ottla.auto.replication.enable", 3)]);
     assert!(!describe(&mut node, GROUP, "g", None).configs.is_empty());
     assert_eq!(describe(&mut node, METRICS, "m", None).configs.len(), 3);
     for (kind, name, code) in [
