@@ -74,7 +74,9 @@ pub(crate) async fn complete_config(
             // quorum.
             Err(error) => {
                 tracing::info!("{error}; starting with the controllers known from the previous run");
-                if let Some(listener) = implicit.filter(|_| saved.as_ref().is_none_or(|saved| saved.is_controller)) {
+                if let Some(listener) = implicit
+                    && saved.as_ref().is_none_or(|saved| saved.is_controller)
+                {
                     implicit_controller::add(listener, node, &mut sources);
                 }
                 if let Some(saved) = saved {

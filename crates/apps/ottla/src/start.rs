@@ -275,7 +275,7 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     );
 
     exposure::log(&[addresses], config);
-    join::hint::log(addresses, config, secure);
+    join::hint::log(addresses, config, secure.map(Secure::join_bundle).as_deref());
     explorer::announce(&console, addresses);
     Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo).print();
 

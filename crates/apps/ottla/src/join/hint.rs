@@ -1,20 +1,20 @@
 //! The log line that shows how to add a node.
 
+use std::path::Path;
+
 use ottla_access::SecurityProtocol;
 use ottla_server::Addresses;
 use ottla_server::config::{Listener, NodeConfig, host_with_port};
 
-use crate::secure::Secure;
-
-/// Logs the command with which another node joins, if that is possible.
-pub(crate) fn log(addresses: &Addresses, config: &NodeConfig, secure: Option<&Secure>) {
+/// Logs the command with which another node joins, if that is possible. `bundle` is that of a secured node.
+pub(crate) fn log(addresses: &Addresses, config: &NodeConfig, bundle: Option<&Path>) {
     let Some(node) = address_to_join(addresses, config) else { return };
     let is_exposed = config.listeners.iter().any(Listener::is_wildcard);
     let start = if is_exposed { "ottla start --listen 0.0.0.0" } else { "ottla start" };
 
-    if let Some(secure) = secure {
+    if let Some(bundle) = bundle {
         tracing::info!(
-            bundle = %secure.join_bundle().display(),
+            bundle = %bundle.display(),
             "Other nodes can join with a copy of the bundle, which is secret: {start} --secure --join-bundle \
              join.bundle --join {node}"
         );

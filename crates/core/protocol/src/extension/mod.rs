@@ -10,6 +10,7 @@ pub mod event;
 pub mod hidden;
 pub mod loss;
 pub mod mirror;
+mod omissions;
 pub mod problem;
 pub mod quorum;
 pub mod rebalance;

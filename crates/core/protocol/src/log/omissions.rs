@@ -1,10 +1,6 @@
 //! The tombstones and transaction markers that compaction has removed from a log (ADR 0046).
 
-use bytes::{Buf as _, BufMut as _, Bytes};
-
-use crate::extension::tags::OMISSIONS_TAG;
 use crate::ids::Offset;
-use crate::wire::UnknownTags;
 
 /// Sums up the tombstones and markers that a log lacks because they have expired. The default is a log that has all.
 ///
@@ -54,22 +50,6 @@ impl Omissions {
         } else {
             self
         }
-    }
-
-    /// Reads the omissions from a partition of a Fetch response.
-    #[must_use]
-    pub fn read(fields: &UnknownTags) -> Option<Self> {
-        let mut field: &[u8] = fields.get(OMISSIONS_TAG)?;
-        let end = Offset::from_wire(field.try_get_i64().ok()?)?;
-        Some(Self { end, fingerprint: field.try_get_u64().ok()? })
-    }
-
-    /// Adds the omissions to a partition of a Fetch response.
-    pub fn write(self, fields: &mut UnknownTags) {
-        let mut field = Vec::new();
-        field.put_i64(self.end.get());
-        field.put_u64(self.fingerprint);
-        fields.push(OMISSIONS_TAG, Bytes::from(field));
     }
 }
 

@@ -17,7 +17,6 @@ use super::{checkpoint, partition_metadata};
 use crate::disk::{read_file, replace_file};
 use crate::error::into_fatal;
 use crate::gaps::Gaps;
-use crate::index::IndexChecksum;
 use crate::{Disk, FileMode};
 
 /// The file name.
@@ -65,6 +64,13 @@ pub(crate) struct Extent {
     pub(crate) size_bytes: u64,
     /// `None` if the transaction index is not known to be intact.
     pub(crate) txn_index: Option<IndexChecksum>,
+}
+
+/// The number of entries of a transaction index, and the CRC-32C of their bytes. The default is that of an empty index.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct IndexChecksum {
+    pub(crate) count: u32,
+    pub(crate) crc: u32,
 }
 
 /// The entries of a segment's transaction index whose markers are below `end`.

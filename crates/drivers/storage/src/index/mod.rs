@@ -7,4 +7,4 @@ mod transaction;
 
 pub(crate) use offset::OffsetIndex;
 pub(crate) use time::{TimeEntry, TimeIndex};
-pub(crate) use transaction::{AbortedEntry, IndexChecksum, Lookup, TransactionIndex};
+pub(crate) use transaction::{AbortedEntry, Lookup, TransactionIndex};

@@ -14,6 +14,7 @@ use ottla_protocol::records::crc32c_append;
 use parking_lot::Mutex;
 
 use super::entries::EntryFile;
+use crate::files::bounds::IndexChecksum;
 use crate::files::names::FileKind;
 use crate::segment::Shared;
 
@@ -31,13 +32,6 @@ pub(crate) struct AbortedEntry {
     pub(crate) last_offset: Offset,
     /// The last stable offset just after the marker was written.
     pub(crate) last_stable_offset: Offset,
-}
-
-/// The number of entries of an index, and the CRC-32C of their bytes. The default is that of an empty index.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct IndexChecksum {
-    pub(crate) count: u32,
-    pub(crate) crc: u32,
 }
 
 impl IndexChecksum {

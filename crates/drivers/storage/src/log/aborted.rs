@@ -162,9 +162,10 @@ impl MarkerSearch {
     /// Records the next batch, which starts at `at`.
     fn observe(&mut self, segment: &Segment, at: Boundary, batch: &BatchInfo) -> Result<(), StorageError> {
         let header = &batch.header;
-        let Some(producer_id) = header.producer_id.filter(|_| header.attributes.is_transactional()) else {
+        let Some(producer_id) = header.producer_id else { return Ok(()) };
+        if !header.attributes.is_transactional() {
             return Ok(());
-        };
+        }
 
         if !header.attributes.is_control() {
             if header.base_offset < self.upper {

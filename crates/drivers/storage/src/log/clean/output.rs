@@ -8,8 +8,9 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{Omissions, StorageError};
 
 use crate::error::IoResultExt;
+use crate::files::bounds::IndexChecksum;
 use crate::files::names::{CLEANED, FileKind, append_suffix};
-use crate::index::{AbortedEntry, IndexChecksum};
+use crate::index::AbortedEntry;
 use crate::log::Log;
 use crate::segment::remove_if_exists;
 use crate::{Disk, DiskFile, FileMode};

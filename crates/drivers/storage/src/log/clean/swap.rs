@@ -21,10 +21,9 @@ use super::output::Output;
 use super::range::SealedSegment;
 use crate::disk::Entry;
 use crate::error::{IoResultExt, corrupt, into_fatal};
-use crate::files::bounds::{Bounds, Extent};
+use crate::files::bounds::{Bounds, Extent, IndexChecksum};
 use crate::files::names::{CLEANED, FileKind, SWAP, append_suffix, parse_segment_file};
 use crate::files::producer_snapshot;
-use crate::index::IndexChecksum;
 use crate::segment::{BatchScanner, Segment, Step, remove_if_exists};
 use crate::{Disk, FileMode};
 
