@@ -13,6 +13,8 @@ MAX_LINE_LENGTH = 2000
 # its value but not its source. The tool cases remove the config from topic descriptions, and drop output rows in which
 # its value is 1.
 MIN_ISR_CONFIG = "min.insync.replicas"
+# A new cluster of Ottla has this cluster-wide config instead, so its row is dropped too.
+AUTO_REPLICATION_CONFIG = "ottla.auto.replication.enable"
 NOT_ENOUGH_REPLICAS = 19
 TOOLS_PACKAGE = "org.apache.kafka.tools."
 CLASSES = {
@@ -133,7 +135,8 @@ class Session:
             else f"{row[:200]}... {len(row)} characters, sha256 {digest(row.encode())}"
             for row in rows
         ]
-        return [re.sub(r"(Configs: )(\S*)", sort_configs, row) for row in rows if f"{MIN_ISR_CONFIG}=1 " not in row]
+        rows = [row for row in rows if f"{MIN_ISR_CONFIG}=1 " not in row and AUTO_REPLICATION_CONFIG not in row]
+        return [re.sub(r"(Configs: )(\S*)", sort_configs, row) for row in rows]
 
     def create(self, topic, partitions=1, **settings):
         topic_configs = {key.replace("_", "."): value for key, value in settings.items()}

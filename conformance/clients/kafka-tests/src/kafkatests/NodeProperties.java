@@ -62,6 +62,8 @@ final class NodeProperties {
             "ottla.auto.replication.enable", "false",
             // Tests list the topics, and would find the registry's.
             "ottla.registry.enable", "false"));
+        // Ottla's default follows the number of brokers.
+        properties.putIfAbsent("default.replication.factor", "1");
         if (CurrentTest.isRequestTest()) {
             // Ottla rebalances faster by default. These tests expect Kafka's intervals in the responses.
             for (String type : new String[] {"consumer", "share", "streams"}) {
