@@ -107,7 +107,7 @@ def test_compose(runtime):
     project.down_with_volumes()
     project.up(1, 2, 3)
     project.wait()
-    wait_until(lambda: "backups" in (records.problem() or ""), "the empty cluster is healthy", interval=0.5)
+    wait_until(lambda: "another cluster" in (records.problem() or ""), "the empty cluster is healthy", interval=0.5)
     with pytest.raises(HarnessError, match="in use"):
         project.run(first, args)
 
