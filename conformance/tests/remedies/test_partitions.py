@@ -7,7 +7,7 @@ import threading
 import pytest
 from confluent_kafka import Producer
 
-from harness.remedies.drill import RUN
+from harness.remedies.drill import ALTERNATIVE, RUN
 
 pytestmark = pytest.mark.remedies
 
@@ -112,7 +112,8 @@ def test_cluster_has_the_old_defaults(drill):
     cluster = drill.start(3, {"ottla.auto.replication.enable": "false"})
     cluster.ottla("config", "unset", "--cluster", "ottla.auto.replication.enable")
 
-    drill.follow(drill.expect("old_defaults"), RUN)
+    # The three nodes are voters already, so none needs a restart.
+    drill.follow(drill.expect("old_defaults"), RUN, ALTERNATIVE)
     drill.expect_cleared()
 
 
