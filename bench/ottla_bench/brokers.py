@@ -41,6 +41,8 @@ class Broker(Node):
     name = None
     kind = None
     cluster_id = None
+    # The config that makes it flush before each acknowledgement, with its values for not doing so and for doing so.
+    flush_config = None
 
     def __init__(self, settings=None, name=None, protocols=()):
         super().__init__(WORK_DIR / "data" / (name or self.name), self.kind)
@@ -112,6 +114,11 @@ class Broker(Node):
             c.create_topic(topic, partitions, replicas, {k.replace("_", "."): str(v) for k, v in configs.items()})
         self.topics.append(topic)
 
+    def set_flushing(self, is_flushing):
+        key, *values = self.flush_config
+        with Connection(self.port) as c:
+            c.set_default_config(key, values[is_flushing])
+
     def delete_topics(self):
         """Deletes the topics created so far, and waits until this node has removed their files."""
         with Connection(self.port) as c:
@@ -131,8 +138,9 @@ class Ottla(Broker):
     name = "ottla"
     kind = "ottla"
     flags = ()
-    # Off, as in Apache Kafka, so that both brokers do the same work. `--flush-before-ack` sets Ottla's own default.
-    flushes_before_ack = False
+    flush_config = (FLUSH_BEFORE_ACK, "false", "true")
+    # Ottla's default, unless `--without-flushes` is given.
+    flushes_before_ack = True
 
     @staticmethod
     def binary():
@@ -180,6 +188,8 @@ class Kafka(Broker):
     name = "kafka"
     kind = "kafka"
     heap = "1g"
+    flush_config = ("log.flush.interval.messages", str(2**63 - 1), "1")
+    flushes_before_ack = False
 
     @staticmethod
     def libs():

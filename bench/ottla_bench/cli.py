@@ -21,9 +21,9 @@ class HelpFormatter(argparse.RawDescriptionHelpFormatter, argparse.ArgumentDefau
 def main():
     parser = argparse.ArgumentParser(prog="bench/run", description=__doc__, formatter_class=HelpFormatter)
     parser.add_argument(
-        "--flush-before-ack",
+        "--without-flushes",
         action="store_true",
-        help=f"give Ottla its default of {brokers.FLUSH_BEFORE_ACK}=true, instead of Apache Kafka's behaviour",
+        help=f"give Ottla {brokers.FLUSH_BEFORE_ACK}=false, which is how Apache Kafka behaves",
     )
     subparsers = parser.add_subparsers(metavar="SUBCOMMAND", required=True)
     for module in pkgutil.iter_modules(commands.__path__):
@@ -37,8 +37,7 @@ def main():
         command.add_options(subparser)
         subparser.set_defaults(run=command.run)
     options = parser.parse_args()
-    brokers.Ottla.flushes_before_ack = options.flush_before_ack
-    print(f"Ottla's nodes get {brokers.FLUSH_BEFORE_ACK}={str(options.flush_before_ack).lower()}.", file=sys.stderr)
+    brokers.Ottla.flushes_before_ack = not options.without_flushes
     WORK_DIR.mkdir(parents=True, exist_ok=True)
     try:
         options.run(options)

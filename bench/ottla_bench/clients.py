@@ -1,4 +1,4 @@
-"""Builds and runs the load generators: `rdk` (librdkafka), `load` (franz-go), and Ottla's own commands."""
+"""Builds and runs the load generators: `rdk` (librdkafka), `load` (franz-go), `replay`, and Ottla's own commands."""
 
 import json
 import subprocess
@@ -27,6 +27,10 @@ BACKLOG = CATCH_UP + properties("queued.min.messages=10000000", "queued.max.mess
 
 def build_rdk():
     paths.run("cc", "-std=gnu23", "-O2", "-Wall", "-o", WORK_DIR / "rdk", CLIENTS_DIR / "c" / "rdk.c", "-lrdkafka")
+
+
+def build_replay():
+    paths.run("cc", "-std=gnu23", "-O2", "-Wall", "-o", WORK_DIR / "replay", CLIENTS_DIR / "c" / "replay.c")
 
 
 def build_load():

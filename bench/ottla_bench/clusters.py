@@ -43,6 +43,14 @@ class Cluster:
         return self.nodes[0].port
 
     @property
+    def topics(self):
+        return self.nodes[0].topics
+
+    @property
+    def flushes_before_ack(self):
+        return self.node_class.flushes_before_ack
+
+    @property
     def bootstrap(self):
         return ",".join(node.bootstrap for node in self.nodes)
 
@@ -88,8 +96,11 @@ class Cluster:
         """Counts the fencings in `node`'s log. The node must not have restarted, or it would log them again."""
         return len(search_log(node, self.fencing_pattern))
 
+    def set_flushing(self, is_flushing):
+        self.nodes[0].set_flushing(is_flushing)
+
     def delete_topics(self):
-        topics = self.nodes[0].topics
+        topics = self.topics
         self.nodes[0].delete_topics()
         for node in self.nodes[1:]:
             node.wait_for_deletion(topics)

@@ -3,7 +3,9 @@
 import contextlib
 import os
 import pathlib
+import random
 import re
+import time
 
 from harness import paths
 
@@ -65,6 +67,21 @@ def memory_cgroup(name, limit_bytes):
 def written_to_disk():
     """Returns the bytes that this machine has written to block devices, which excludes data only in the page cache."""
     return proc_counter("vmstat", "pgpgout") * 1024
+
+
+def flushes_per_second(size_bytes, seconds):
+    """Measures the disk's limit, with a loop that appends this many bytes to a file and flushes them."""
+    data = random.randbytes(size_bytes)
+    path = WORK_DIR / "flushed"
+    count = 0
+    with open(path, "wb", buffering=0) as file:
+        started = time.monotonic()
+        while (elapsed := time.monotonic() - started) < seconds:
+            file.write(data)
+            os.fdatasync(file)
+            count += 1
+    path.unlink()
+    return count / elapsed
 
 
 def cpu_ticks():

@@ -46,6 +46,12 @@ class Connection(connection.Connection):
         code = struct.unpack(">h", response[-2:])[0]
         check(code, f"deleting {topic}")
 
+    def set_default_config(self, key, value):
+        """Sets a dynamic config for all brokers."""
+        resource = struct.pack(">b", 4) + string("") + array([string(key) + struct.pack(">b", 0) + string(value)])
+        response = self.call(44, 0, array([resource]) + struct.pack(">?", False))
+        check(struct.unpack(">h", response[8:10])[0], f"setting {key}")
+
     def create_acls(self, acls):
         """Creates ACLs, each given as the fields of a CreateAcls entry."""
         response = self.call(30, 1, array(encode_acl(*acl) for acl in acls))
@@ -82,17 +88,26 @@ def produce_body(topic, batches):
     return struct.pack(">hhii", -1, -1, 30000, 1) + string(topic) + array(rows)
 
 
-def batch(attributes, records, producer=NO_PRODUCER, timestamp=None):
-    """Wraps one encoded record in a batch. It must already be compressed with the codec in `attributes`."""
+def batch(attributes, records, producer=NO_PRODUCER, timestamp=None, count=1):
+    """Wraps `count` encoded records in a batch. They must already be compressed with the codec in `attributes`."""
     now = timestamp or int(time.time() * 1000)
-    tail = struct.pack(">hiqqqhii", attributes, 0, now, now, *producer, 1) + records
+    tail = struct.pack(">hiqqqhii", attributes, count - 1, now, now, *producer, count) + records
     return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
 
 
 def one_record(value=b"first", producer=NO_PRODUCER, attributes=0, timestamp=None):
     """Returns an uncompressed batch with one record."""
-    inner = b"\0\0\0\1" + varint(len(value) << 1) + value + b"\0"
-    return batch(attributes, varint(len(inner) << 1) + inner, producer, timestamp)
+    return batch(attributes, record(value), producer, timestamp)
+
+
+def batch_of(values):
+    """Returns an uncompressed batch with one record per value."""
+    return batch(0, b"".join(record(value, delta) for delta, value in enumerate(values)), count=len(values))
+
+
+def record(value, offset_delta=0):
+    inner = b"\0\0" + varint(offset_delta << 1) + b"\1" + varint(len(value) << 1) + value + b"\0"
+    return varint(len(inner) << 1) + inner
 
 
 def varint(n):

@@ -14,14 +14,15 @@ import (
 
 const heartbeatInterval = 3 * time.Second
 
-// createGroups creates single-member groups, spread over the connections.
+// createGroups creates single-member groups, spread over the connections. Their names differ between runs, because the
+// members of an earlier run stay until their sessions expire.
 func createGroups(o options, conns []*syncConn) []*member {
 	awaitTopic(conns[0], o.topic, o.partitions, "bench")
 	members := make([]*member, o.groups)
 	parallelFor(o.groups, len(conns), func(n int) {
 		m := &member{
 			syncConn:   conns[n%len(conns)],
-			group:      fmt.Sprintf("bench-%d", n),
+			group:      fmt.Sprintf("bench-%d-%d", os.Getpid(), n),
 			topic:      o.topic,
 			partitions: o.partitions,
 			generation: -1,

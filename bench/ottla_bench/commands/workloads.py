@@ -28,8 +28,8 @@ SHORT = [
     "small-requests-16",
     "backlog-cached",
     "latency-10k",
-    "durable-16x1",
-    "durable-16x10",
+    "writes-16",
+    "writes-wide",
     "startup",
     "idle",
 ]

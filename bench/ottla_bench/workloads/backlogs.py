@@ -65,8 +65,11 @@ def offset_after(records):
 
 
 def fill(broker, record_bytes, batch_bytes, mib):
-    broker.create_topic(TOPIC, PARTITIONS)
     records = mib * MIB // record_bytes
+    if TOPIC in broker.topics:
+        return records
+
+    broker.create_topic(TOPIC, PARTITIONS)
     batching = clients.properties(f"batch.size={batch_bytes}", "linger.ms=50")
     clients.rdk("produce", broker, TOPIC, record_bytes, 200, "-n", records, *clients.PRODUCER, *batching)
     os.sync()

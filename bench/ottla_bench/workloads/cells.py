@@ -8,7 +8,7 @@ from functools import partial
 from .. import brokers
 from ..inputs.attacks import ATTACKS
 from ..units import MIB
-from . import backlogs, events, groups, hostile, node, records
+from . import backlogs, events, groups, hostile, node, records, writes
 
 READABLE_SINKS = ("sink-append", "sink-verify")
 
@@ -18,6 +18,8 @@ class Cell:
     measure: Callable
     # Whether it measures a steady state, so that all its rounds share one warmed-up broker process.
     is_steady: bool = False
+    # Whether its rounds use the same topics. Deleting them takes longer than a short round.
+    shares_topics: bool = False
     # Whether the round begins before the broker is ready.
     includes_start: bool = False
     # The sinks that can run it. All of them accept writes, but only the `READABLE_SINKS` serve fetches.
@@ -30,6 +32,10 @@ def steady(workload, sinks=(), **parameters):
     return Cell(partial(workload, **parameters), is_steady=True, sinks=sinks)
 
 
+def shared(workload, sinks=(), **parameters):
+    return dataclasses.replace(steady(workload, sinks, **parameters), shares_topics=True)
+
+
 def group(workload, **parameters):
     return Cell(partial(workload, **parameters), settings=groups.SETTINGS)
 
@@ -40,11 +46,11 @@ def all_cells():
         cells[f"produce-{label}"] = steady(records.produce, tuple(brokers.SINKS), size=size)
     large_batches = {"record_bytes": 10240, "batch_bytes": 1_000_000, "mib": 1024}
     small_batches = {"record_bytes": 250, "batch_bytes": 2000, "mib": 256}
-    cells["backlog-cached"] = steady(backlogs.backlog, READABLE_SINKS, **large_batches)
-    cells["backlog-disk"] = steady(backlogs.backlog, READABLE_SINKS, is_cached=False, **large_batches)
-    cells["backlog-small-batches"] = steady(backlogs.backlog, READABLE_SINKS, **small_batches)
-    cells["backlog-librdkafka"] = steady(backlogs.with_librdkafka, READABLE_SINKS, **large_batches)
-    cells["seek"] = steady(backlogs.seek, READABLE_SINKS)
+    cells["backlog-cached"] = shared(backlogs.backlog, READABLE_SINKS, **large_batches)
+    cells["backlog-disk"] = shared(backlogs.backlog, READABLE_SINKS, is_cached=False, **large_batches)
+    cells["backlog-small-batches"] = shared(backlogs.backlog, READABLE_SINKS, **small_batches)
+    cells["backlog-librdkafka"] = shared(backlogs.with_librdkafka, READABLE_SINKS, **large_batches)
+    cells["seek"] = shared(backlogs.seek, READABLE_SINKS)
     cells["first-read"] = steady(records.first_read, READABLE_SINKS)
     for codec in ("none", "lz4", "zstd", "snappy", "gzip"):
         cells[f"events-{codec}"] = steady(events.produce, codec=codec)
@@ -58,12 +64,15 @@ def all_cells():
         )
     for thousands in (1, 10, 50):
         cells[f"latency-{thousands}k"] = steady(records.latency, rate=1000 * thousands)
-    for producers, partitions in itertools.product((1, 16, 256), (1, 10, 100)):
-        cells[f"durable-{producers}x{partitions}"] = steady(records.durable, producers=producers, partitions=partitions)
+    for label, shape in writes.SHAPES.items():
+        # Rounds of larger requests would fill the disk together.
+        kind = shared if shape.records_per_batch == 1 else steady
+        cells[f"writes-{label}"] = kind(writes.measure, shape=shape)
+    cells["commits-16"] = shared(groups.single_members, mode="commits", groups=16, warmup=0)
     cells["durable-beside"] = steady(records.durable_beside)
-    cells["transactions-1"] = steady(records.transactions, producers=1, records=1)
-    cells["transactions-16"] = steady(records.transactions, producers=16, records=1)
-    cells["transactions-16x100"] = steady(records.transactions, producers=16, records=100)
+    cells["transactions-1"] = shared(records.transactions, producers=1, records=1)
+    cells["transactions-16"] = shared(records.transactions, producers=16, records=1)
+    cells["transactions-16x100"] = shared(records.transactions, producers=16, records=100)
     for members, partitions in itertools.product((16, 1, 200), (12, 1)):
         cells[f"share-{members}x{partitions}"] = steady(records.share, members=members, partitions=partitions)
     cells["startup"] = Cell(node.startup, includes_start=True)

@@ -40,7 +40,8 @@ def rebalance(broker, _seconds, mode, placement=contextlib.nullcontext):
 
 def single_members(broker, seconds, mode, **flags):
     """Measures many groups that have one member each."""
-    broker.create_topic(TOPIC, 1)
+    if TOPIC not in broker.topics:
+        broker.create_topic(TOPIC, 1)
     return clients.load(mode, broker, TOPIC, partitions=1, seconds=min(seconds, 30), pid=broker.process.pid, **flags)
 
 

@@ -81,11 +81,6 @@ def fan_out(broker, seconds, consumers):
     return latency_metrics(metrics, broker.cpu() - before)
 
 
-def durable(broker, seconds, producers, partitions):
-    broker.create_topic(TOPIC, partitions, flush_messages=1)
-    return single_records(broker, seconds, partitions=partitions, clients=producers)
-
-
 def durable_beside(broker, seconds):
     """Measures durable writes from four producers while another producer saturates a different topic."""
     broker.create_topic(TOPIC, 1, flush_messages=1)
@@ -100,7 +95,8 @@ def durable_beside(broker, seconds):
 
 def transactions(broker, seconds, producers, records):
     """Measures back-to-back transactions of `records` records, which are spread over up to 16 partitions."""
-    broker.create_topic(TOPIC, 16)
+    if TOPIC not in broker.topics:
+        broker.create_topic(TOPIC, 16)
     before = broker.cpu()
     metrics = clients.load(
         "transactions", broker, TOPIC, partitions=16, clients=producers, records=records, seconds=seconds

@@ -8,7 +8,10 @@ from .. import brokers, clients, clusters, machine
 from ..rounds import collect
 
 KINDS = {**brokers.KINDS, "ottla-3": clusters.Ottla, "kafka-3": clusters.Kafka, **brokers.SINKS}
-SETTINGS = brokers.NO_DELETE_DELAY | {"log.cleaner.backoff.ms": 200}
+# These run in the process of their kind, with the opposite of its flush setting. So one warm JVM serves both.
+FLUSH_VARIANTS = {"ottla-unflushed": False, "kafka-flushed": True, "ottla-3-unflushed": False, "kafka-3-flushed": True}
+KINDS |= {name: KINDS[name.rpartition("-")[0]] for name in FLUSH_VARIANTS}
+SETTINGS = brokers.NO_DELETE_DELAY | {"log.cleaner.backoff.ms": 200, "group.initial.rebalance.delay.ms": 0}
 JVM_KINDS = (KINDS["kafka"], KINDS["kafka-3"])
 # A broker without a JVM needs little warm-up: it only has to open its connections and files.
 NATIVE_WARMUP_S = 5
@@ -20,9 +23,10 @@ WARMUP_ROUND_S = 30
 def prepare(names):
     """Builds the load generators, and builds or downloads these brokers."""
     clients.build_rdk()
+    clients.build_replay()
     clients.build_load()
-    for name in names:
-        KINDS[name].prepare()
+    for kind in {KINDS[name] for name in names}:
+        kind.prepare()
 
 
 def measure(cell, broker, seconds):
@@ -62,11 +66,19 @@ class WarmBrokers:
         for _ in range(rounds):
             self.round(cell, kind, seconds / rounds)
 
-    def round(self, cell, kind, seconds):
+    def round(self, cell, kind, seconds, is_flushing=None):
+        broker = self.running[kind]
+        broker.set_flushing(broker.flushes_before_ack if is_flushing is None else is_flushing)
         machine.prepare(self.options.fresh)
-        metrics = measure(cell, self.running[kind], seconds)
-        self.running[kind].delete_topics()
+
+        metrics = measure(cell, broker, seconds)
+        if not cell.shares_topics:
+            broker.delete_topics()
         return metrics
+
+    def delete_topics(self):
+        for broker in self.running.values():
+            broker.delete_topics()
 
     def close(self):
         self.cleanup.close()
@@ -78,14 +90,20 @@ def run_cell(cell, warm, options):
     if not cell.is_steady:
         warm.close()
     runners = {}
+    warmed_up = set()
     for name in options.brokers:
         kind = KINDS[name]
         is_sink = name in brokers.SINKS
-        if is_sink and name not in cell.sinks:
+        if (is_sink and name not in cell.sinks) or (name in FLUSH_VARIANTS and not cell.is_steady):
             continue
         if cell.is_steady and not is_sink:
-            warm.warm_up(cell, kind)
-            runners[name] = functools.partial(warm.round, cell, kind, options.seconds)
+            if kind not in warmed_up:
+                warm.warm_up(cell, kind)
+                warmed_up.add(kind)
+            runners[name] = functools.partial(warm.round, cell, kind, options.seconds, FLUSH_VARIANTS.get(name))
         else:
             runners[name] = functools.partial(cold_round, cell, kind, options)
-    return collect(runners, options.rounds)
+
+    samples = collect(runners, options.rounds)
+    warm.delete_topics()
+    return samples
