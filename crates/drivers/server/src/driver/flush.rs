@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use ottla_engine::Input;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
+use ottla_protocol::log::{DiskJob, LogId};
 use ottla_runtime::disk::{FlushGroup, FlushRequest, Flushes};
 use parking_lot::Mutex;
 
@@ -37,10 +37,14 @@ impl Flusher {
         own_pool.run(move || {
             while let Some(requests) = driver.flusher.next(group) {
                 let started = Instant::now();
-                let flush = |(log, up_to)| Input::Disk(DiskReport::Flushed(log, driver.storage.flush(log, up_to)));
-                let reports: Vec<Input> = requests.into_iter().map(flush).collect();
+                let reports = driver.storage.flush_all(&requests);
                 driver.flusher.durations.observe(started.elapsed());
-                driver.step(reports);
+                if std::env::var_os("XA").is_some() {
+                    let driver = Arc::clone(&driver);
+                    driver.runtime.clone().spawn(async move { driver.step(reports.into_iter().map(Input::Disk)) });
+                } else {
+                    driver.step(reports.into_iter().map(Input::Disk));
+                }
 
                 if driver.pools.for_flush(group, log_dir).queued() > 0 {
                     return Self::start(&driver, group, log_dir);

@@ -224,6 +224,9 @@ impl Log {
                 break;
             }
 
+            if !is_read_committed || batch.header.base_offset >= uncertain_below {
+                verifier.skip_ordinary_batches(range.end);
+            }
             end = verifier.boundary();
         }
 

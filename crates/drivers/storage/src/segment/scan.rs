@@ -14,7 +14,7 @@ const HEADER_READ_BYTES: usize = 4 << 10;
 /// Read size for verifying CRCs. A larger buffer takes longer to clear, and leaves the CPU's cache before the checksum.
 const CHECKSUM_READ_BYTES: usize = 128 << 10;
 /// The end of a batch's CRC field. The CRC covers everything after it.
-const CRC_END: u64 = 21;
+pub(super) const CRC_END: usize = 21;
 
 /// The position and header of a batch.
 #[derive(Debug, Clone, Copy)]
@@ -92,6 +92,12 @@ impl BatchScanner {
         self.bytes(range.start, len, self.read_ahead_bytes(range.start))
     }
 
+    /// Returns the bytes from `position` on that have already been read.
+    pub(super) fn buffered(&self, position: u64) -> &[u8] {
+        let at = position.checked_sub(self.window_start).and_then(|at| usize::try_from(at).ok());
+        at.and_then(|at| self.window.get(at..)).unwrap_or_default()
+    }
+
     /// Returns the position of the next batch.
     pub(crate) const fn position(&self) -> u64 {
         self.position
@@ -160,7 +166,7 @@ impl BatchScanner {
 
     fn checksum(&mut self, position: u64, size_bytes: u32) -> io::Result<u32> {
         let end = position + u64::from(size_bytes);
-        let mut at = position + CRC_END;
+        let mut at = position + CRC_END as u64;
         let mut crc = 0;
         while at < end {
             // Use up the window before it is refilled, so that no byte is read twice.

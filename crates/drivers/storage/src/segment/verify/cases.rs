@@ -4,10 +4,11 @@
 //! first, and with the log's leader epochs only if the neighbors cannot decide.
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::records::BatchHeader;
+use ottla_protocol::records::{BatchHeader, crc32c, parse_header};
 
 use self::Verdict::{Damaged, Intact};
 use super::{Boundary, Expected};
+use crate::segment::scan::CRC_END;
 
 /// No partition changes its leader this often between two batches.
 pub(super) const MAX_EPOCH_STEP: i32 = 1 << 24;
@@ -74,6 +75,27 @@ pub(super) const CASES: &[Case] = &[
 
 const fn case(name: &'static str, applies: fn(&Evidence<'_>) -> bool, verdict: Verdict) -> Case {
     Case { name, applies, verdict }
+}
+
+/// Returns the batch at the start of `bytes` and the bytes after it, if it is *ordinary*: its checksum matches, it has
+/// the epoch of the previous batch, and its offsets continue those of both neighbors. That is a part of the case "epoch
+/// of a neighbor", and nearly every batch of a log.
+pub(super) fn ordinary_batch<'a>(
+    bytes: &'a [u8],
+    previous: &BatchHeader,
+    expected: &Expected,
+) -> Option<(BatchHeader, &'a [u8])> {
+    let header = parse_header(bytes).ok()?;
+    let (batch, rest) = bytes.split_at_checked(header.size_bytes as usize)?;
+    let next_base = Offset::new(i64::from_be_bytes(*rest.first_chunk()?));
+
+    let is_ordinary = header.base_offset == previous.next_offset()
+        && header.leader_epoch == previous.leader_epoch
+        && header.to_summary().is_ok()
+        && header.next_offset() == next_base
+        && next_base <= expected.end_offset
+        && crc32c(batch.get(CRC_END..)?) == header.crc;
+    is_ordinary.then_some((header, rest))
 }
 
 impl Evidence<'_> {

@@ -16,7 +16,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::EpochCache;
 use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
 
-use self::cases::{Evidence, Verdict};
+use self::cases::{Evidence, Verdict, ordinary_batch};
 use super::scan::{BatchInfo, BatchScanner, Step};
 use crate::DiskFile;
 
@@ -150,6 +150,19 @@ impl Verifier {
         let batch = self.check(self.at, Purpose::Accept)?;
         self.at = Boundary::after(&batch);
         Ok(Some(batch))
+    }
+
+    /// Passes over the [ordinary](ordinary_batch) batches that start before file position `end` and have already been
+    /// read. For a small batch, gathering the evidence would cost more than its checksum.
+    pub(crate) fn skip_ordinary_batches(&mut self, end: u64) {
+        let mut bytes = self.scanner.buffered(self.at.position);
+        while self.at.position < end
+            && let Some(previous) = &self.at.previous
+            && let Some((header, rest)) = ordinary_batch(bytes, previous, &self.expected)
+        {
+            self.at = Boundary::after(&BatchInfo { position: self.at.position, header });
+            bytes = rest;
+        }
     }
 
     /// Counts the records in all remaining batches whose CRC matches, whatever their offsets and epochs are.

@@ -108,6 +108,32 @@ fn every_case_decides_its_examples() {
 }
 
 #[test]
+fn skipping_ordinary_batches_stops_where_the_table_does() {
+    let mut skipped_bytes = 0;
+    let examples = EXAMPLES.iter().map(|&(_, setup, batches, ..)| (setup, batches.to_vec()));
+
+    // Each example also follows ordinary batches, and precedes them.
+    let shifted = examples.clone().map(|(setup, batches)| {
+        let later = batches.iter().map(|(offset, epoch)| (offset + 2, *epoch));
+        (setup, [(10, 1), (11, 1)].into_iter().chain(later).collect())
+    });
+    let extended = examples.clone().map(|(setup, batches)| (setup, [&batches[..], &[(13, 1), (14, 1)]].concat()));
+
+    for (setup, batches) in examples.chain(shifted).chain(extended) {
+        let mut table = verifier_of(setup, &batches);
+        while let Ok(Some(_)) = table.next_batch() {}
+
+        let mut skipping = verifier_of(setup, &batches);
+        while let Ok(Some(batch)) = skipping.next_batch() {
+            skipping.skip_ordinary_batches(u64::MAX);
+            skipped_bytes += skipping.at.position - batch.end();
+        }
+        assert_eq!(skipping.at.position, table.at.position, "{setup:?} {batches:?}");
+    }
+    assert!(skipped_bytes > 0);
+}
+
+#[test]
 fn no_case_rejects_any_combination_of_gaps_and_leader_changes() {
     // Two bits per batch: whether a gap precedes it, and whether it starts an epoch.
     for pattern in 0..1 << 10 {
