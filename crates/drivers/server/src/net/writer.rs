@@ -1,7 +1,9 @@
 //! A connection's unsent responses: in-memory bytes, and file ranges that the kernel sends without copying.
 
+use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
@@ -22,11 +24,16 @@ const SENDFILE_BYTES: u64 = 1024 * 1024;
 const SMALL_FILE_BYTES: u32 = 8 * 1024;
 /// Small ranges are copied only while a connection holds less than this, because its client may never read them.
 const MAX_SMALL_COPIES_BYTES: u64 = 128 * 1024;
-/// The number of bytes read into memory at a time when `sendfile` is unavailable.
-const COPY_BYTES: u64 = 256 * 1024;
+/// The number of bytes read into memory at a time when `sendfile` is unavailable. They stay in the CPU's cache.
+const COPY_BYTES: usize = 128 * 1024;
 /// A call to `Writer::write` returns once it has written this many bytes, so that the connection's task can do other
 /// work or yield.
 const MAX_WRITE: usize = 4 * 1024 * 1024;
+
+thread_local! {
+    /// Clearing a new buffer for each copy would take a third as long as filling it.
+    static COPY_BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; COPY_BYTES]);
+}
 
 #[derive(Debug)]
 enum Part {
@@ -124,7 +131,12 @@ impl Writer {
 
             let result = match part {
                 Part::Memory(_) => self.send_memory(transport),
-                Part::File { file, position, end } => send_file(transport, &**file, *position, *end),
+                Part::File { file, position, end } => match send_file(transport, &**file, *position, *end) {
+                    Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                        send_copy(transport, &**file, *position..*end, self.parts.len() > 1)
+                    }
+                    result => result,
+                },
             };
 
             match result {
@@ -133,7 +145,6 @@ impl Writer {
                     self.advance(sent);
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(WriteStatus::Blocked),
-                Err(error) if error.kind() == io::ErrorKind::Unsupported => self.copy_from_file()?,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
@@ -189,23 +200,6 @@ impl Writer {
             self.parts = VecDeque::new();
         }
     }
-
-    /// Reads the next part of a file range into memory, for TLS or as a fallback when `sendfile` is unavailable.
-    fn copy_from_file(&mut self) -> io::Result<()> {
-        let Some(Part::File { file, position, end }) = self.parts.front_mut() else { return Ok(()) };
-        let len = (*end - *position).min(COPY_BYTES);
-        let mut buffer = vec![0; usize::try_from(len).unwrap_or_default()];
-        file.read_exact_at(*position, &mut buffer)?;
-        *position += len;
-
-        if position == end {
-            self.parts.pop_front();
-        }
-
-        self.charge.add(len);
-        self.parts.push_front(Part::Memory(Bytes::from(buffer)));
-        Ok(())
-    }
 }
 
 fn file_slice(payload: &dyn Payload) -> io::Result<&FileSlice> {
@@ -226,6 +220,20 @@ fn send_file(transport: &Transport, file: &dyn DiskFile, position: u64, end: u64
     }
 }
 
+/// Reads the start of a file range and sends it, for TLS or if `sendfile` is unavailable. What the socket does not
+/// accept is read again later, so a client that reads slowly holds no memory.
+fn send_copy(transport: &mut Transport, file: &dyn DiskFile, range: Range<u64>, has_more: bool) -> io::Result<usize> {
+    // TLS then has room for the whole copy.
+    transport.flush()?;
+
+    let range_bytes = usize::try_from(range.end - range.start).unwrap_or(usize::MAX);
+    COPY_BUFFER.with_borrow_mut(|buffer| {
+        let copy = &mut buffer[..range_bytes.min(COPY_BYTES)];
+        file.read_exact_at(range.start, copy)?;
+        transport.write(&[IoSlice::new(copy)], has_more || range_bytes > COPY_BYTES)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use ottla_storage::{Disk as _, FileMode, MemDisk};
@@ -239,14 +247,14 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (server, _) = listener.accept().await.unwrap();
-        let content: Vec<u8> = (0..=250).cycle().take(3 * SMALL_FILE_BYTES as usize).collect();
+        let content: Vec<u8> = (0..=250).cycle().take(100 * COPY_BYTES).collect();
         let file = MemDisk::new(1).open("/file".as_ref(), FileMode::Create).unwrap();
         file.write_at(0, &[IoSlice::new(&content)]).unwrap();
 
         let budget = Budget::new(1 << 20);
         let mut writer = Writer::new(Arc::clone(&budget));
         let mut expected = Vec::new();
-        for len_bytes in [0, 1, SMALL_FILE_BYTES, SMALL_FILE_BYTES + 1] {
+        for len_bytes in [0, 1, SMALL_FILE_BYTES, SMALL_FILE_BYTES + 1, 99 * u32::try_from(COPY_BYTES).unwrap() + 1] {
             let slice = FileSlice { file: Arc::clone(&file), position: 7, len_bytes };
             let chunks =
                 vec![Chunk::Memory("before".into()), Chunk::External(Arc::new(slice)), Chunk::Memory("after".into())];
@@ -254,11 +262,13 @@ mod tests {
             expected.extend([b"before", &content[7..7 + len_bytes as usize], b"after"].concat());
         }
         let (mut transport, write_half) = Transport::plaintext(server);
-        while writer.write(&mut transport).unwrap() != WriteStatus::All {
-            write_half.writable().await.unwrap();
-        }
         let mut arrived = vec![0; expected.len()];
-        client.read_exact(&mut arrived).await.unwrap();
+        let write = async {
+            while writer.write(&mut transport).unwrap() != WriteStatus::All {
+                write_half.writable().await.unwrap();
+            }
+        };
+        tokio::join!(write, client.read_exact(&mut arrived)).1.unwrap();
         assert!(arrived == expected);
         assert_eq!(budget.used_bytes(), 0);
     }
