@@ -51,7 +51,8 @@ mod verified_ranges;
 #[cfg(unix)]
 pub use disk::RealDisk;
 pub use disk::{
-    CrashKind, Descriptor, Disk, DiskFile, DiskLock, DiskSpace, Entry, FaultPlan, FileMode, Job, MemDisk, Operation,
+    CrashKind, Descriptor, Disk, DiskFile, DiskLock, DiskSpace, Entry, EntryNumber, FaultPlan, FileMode, Job, MemDisk,
+    Operation,
 };
 pub use journal::JournalConfig;
 pub use manager::{LogDirOwner, LogManager, LogManagerConfig, StartError, StrayUsage, inspect_takeover, log_dir_owner};

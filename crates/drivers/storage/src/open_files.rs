@@ -22,6 +22,8 @@ use crate::{Descriptor, DiskFile};
 
 /// The log file and its three indexes.
 const FILES_PER_SEGMENT: usize = 4;
+/// The journal leaves this fraction of the retained files to readers.
+const READERS_DIVISOR: usize = 4;
 
 /// How many segment and index files a node keeps open between jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,23 +120,25 @@ impl OpenFiles {
         file
     }
 
-    /// Returns a handle that may outlive the current job, or `None` at the limit.
-    pub(crate) fn retain(&self, file: &Arc<dyn DiskFile>) -> Option<Arc<dyn DiskFile>> {
-        Some(self.retain_counted(file)?)
+    /// Returns a handle for the journal, or `None` at its limit.
+    pub(crate) fn retain_for_journal(&self, file: &Arc<dyn DiskFile>) -> Option<Arc<dyn DiskFile>> {
+        Some(self.retain_counted(file, self.limits.retained - self.limits.retained / READERS_DIVISOR)?)
     }
 
-    /// Like [`Self::retain`], but all callers with the same `shared` count as one, as long as the file stays open.
+    /// Returns a handle for an unsent response, or `None` at the limit. All callers with the same `shared` count as
+    /// one, as long as the file stays open.
     pub(crate) fn retain_shared(&self, file: &Arc<dyn DiskFile>, shared: &SharedHandle) -> Option<Arc<dyn DiskFile>> {
         let mut shared = shared.lock();
-        let handle = shared.upgrade().filter(|it| Arc::ptr_eq(&it.file, file)).or_else(|| self.retain_counted(file))?;
+        let existing = shared.upgrade().filter(|it| Arc::ptr_eq(&it.file, file));
+        let handle = existing.or_else(|| self.retain_counted(file, self.limits.retained))?;
         *shared = Arc::downgrade(&handle);
         Some(handle)
     }
 
-    fn retain_counted(&self, file: &Arc<dyn DiskFile>) -> Option<Arc<CountedFile>> {
+    fn retain_counted(&self, file: &Arc<dyn DiskFile>, limit: usize) -> Option<Arc<CountedFile>> {
         let before = self.retained.fetch_add(1, Ordering::Relaxed);
         let handle = CountedFile { file: Arc::clone(file), count: Arc::clone(&self.retained) };
-        (before < self.limits.retained).then(|| Arc::new(handle))
+        (before < limit).then(|| Arc::new(handle))
     }
 
     /// Returns how many segments compaction may merge into one. Compaction keeps all their files open while it replaces

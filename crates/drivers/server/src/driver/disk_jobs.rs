@@ -36,6 +36,9 @@ impl Driver {
             }
         }
 
+        // A new high watermark must be checkpointed.
+        self.housekeeper.schedule_if_needed(&self.storage);
+
         while let Some(log_dir) = inline.first().map(|batch| batch.log_dir) {
             let others = inline.extract_if(.., |batch| batch.log_dir != log_dir).collect();
             let batches = std::mem::replace(&mut inline, others);
@@ -55,8 +58,10 @@ impl Driver {
                 return Some(self.batch_of(jobs, Some(log_queue)));
             }
 
-            let reports = self.execute_jobs(jobs);
-            debug_assert!(reports.is_empty(), "a job in memory has no report");
+            for job in jobs.into_iter().filter_map(|job| self.divert_flush(job)) {
+                let report = self.storage.execute(job);
+                debug_assert!(report.is_none(), "a job in memory has no report");
+            }
         }
     }
 
@@ -75,16 +80,15 @@ impl Driver {
         };
 
         let mut work = Work::default();
-        let mut reports = Vec::new();
-        for batch in batches {
-            let results = batch.jobs.into_iter().filter_map(|job| self.execute_job(job));
-            reports.extend(results.map(InboxEntry::Input));
+        let jobs = batches.into_iter().flat_map(|batch| {
             work.log_queues.extend(batch.log_queue);
-        }
+            batch.jobs
+        });
+        let reports = self.execute_jobs(jobs);
         work.handed_over = self.inline_runs.finish(permit);
 
         self.housekeeper.schedule_if_needed(&self.storage);
-        self.run_with(reports, work);
+        self.run_with(reports.map(InboxEntry::Input).collect(), work);
     }
 
     /// Leaves a cheap batch to a network thread that is running such batches, or else to a pool.
@@ -111,7 +115,10 @@ impl Driver {
             let pool = driver.pool_for(&batch);
             loop {
                 driver.step(driver.execute_jobs(batch.jobs));
-                let Some(next) = batch.log_queue.and_then(|log_queue| driver.next_batch(log_queue)) else { return };
+                let next = batch.log_queue.and_then(|log_queue| driver.next_batch(log_queue));
+                driver.housekeeper.schedule_if_needed(&driver.storage);
+
+                let Some(next) = next else { return };
                 if pool.queued() > 0 || !std::ptr::eq(pool, driver.pool_for(&next)) {
                     return driver.run_on_pool(next);
                 }
@@ -125,45 +132,56 @@ impl Driver {
         self.pools.for_jobs(&batch.jobs, batch.log_dir)
     }
 
-    fn execute_jobs(self: &Arc<Self>, jobs: VecDeque<DiskJob>) -> Vec<Input> {
-        let reports = jobs.into_iter().filter_map(|job| self.execute_job(job)).collect();
-        self.housekeeper.schedule_if_needed(&self.storage);
-        reports
-    }
+    /// Runs jobs in order, and returns their reports.
+    fn execute_jobs(self: &Arc<Self>, jobs: impl IntoIterator<Item = DiskJob>) -> impl Iterator<Item = Input> {
+        let mut may_add_strays = false;
+        let mut has_append = false;
+        let mut has_slow_job = false;
+        let jobs = jobs.into_iter().filter_map(|job| self.divert_flush(job)).inspect(|job| {
+            self.log_stray_deletion(job);
+            may_add_strays |= matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_) | DiskJob::Delete(_));
+            has_append |= matches!(job, DiskJob::Append(_));
+            has_slow_job |= !job::is_traffic(job);
+        });
 
-    fn execute_job(self: &Arc<Self>, job: DiskJob) -> Option<Input> {
-        if let DiskJob::Flush(log, up_to) = job {
-            // The log queue has already ordered the flush after the appends it must cover, so the flush need not block
-            // the queue.
-            self.flusher.request(self, log, up_to);
-            return None;
-        }
-
-        if let DiskJob::DeleteStray(id, part) = job
-            && let Some(path) = self.storage.stray_path(id)
-        {
-            tracing::info!(path = %path.display(), ?part, "deleting stray records that the partition's replicas have");
-        }
-
-        // Warn about new stray logs after the jobs that can create them. The stray logs found at startup count as new
-        // too, and are reported after the node's first job, which opens the metadata log.
-        let may_add_strays = matches!(job, DiskJob::Open(_) | DiskJob::MarkStray(_) | DiskJob::Delete(_));
-        let append_started = matches!(job, DiskJob::Append(_)).then(|| self.clock.mono());
-        let report = self.storage.execute(job);
-        if let Some(started) = append_started {
+        let started = self.clock.mono();
+        let reports = self.storage.execute_all(jobs);
+        if has_append && !has_slow_job {
             self.congestion.on_append(started, self.clock.mono());
         }
 
+        // The stray logs found at startup count as new too, and are reported after the node's first job, which opens
+        // the metadata log.
         if may_add_strays {
-            for path in self.storage.take_new_strays() {
-                tracing::warn!(
-                    path = %path.display(),
-                    "found a stray log, which is not served but uses disk space; it is deleted once the partition's \
-                     replicas are known to have its records"
-                );
-            }
+            self.warn_about_new_strays();
         }
 
-        report.map(Input::Disk)
+        reports.into_iter().map(Input::Disk)
+    }
+
+    /// Passes a flush to the flusher, and returns any other job. The log queue has already ordered the flush after the
+    /// appends it must cover, so the flush need not block the queue.
+    fn divert_flush(self: &Arc<Self>, job: DiskJob) -> Option<DiskJob> {
+        let DiskJob::Flush(log, up_to) = job else { return Some(job) };
+        self.flusher.request(self, log, up_to);
+        None
+    }
+
+    fn log_stray_deletion(&self, job: &DiskJob) {
+        if let DiskJob::DeleteStray(id, part) = job
+            && let Some(path) = self.storage.stray_path(*id)
+        {
+            tracing::info!(path = %path.display(), ?part, "deleting stray records that the partition's replicas have");
+        }
+    }
+
+    fn warn_about_new_strays(&self) {
+        for path in self.storage.take_new_strays() {
+            tracing::warn!(
+                path = %path.display(),
+                "found a stray log, which is not served but uses disk space; it is deleted once the partition's \
+                 replicas are known to have its records"
+            );
+        }
     }
 }

@@ -39,12 +39,7 @@ impl Flusher {
                 let started = Instant::now();
                 let reports = driver.storage.flush_all(&requests);
                 driver.flusher.durations.observe(started.elapsed());
-                if std::env::var_os("XA").is_some() {
-                    let driver = Arc::clone(&driver);
-                    driver.runtime.clone().spawn(async move { driver.step(reports.into_iter().map(Input::Disk)) });
-                } else {
-                    driver.step(reports.into_iter().map(Input::Disk));
-                }
+                driver.step(reports.into_iter().map(Input::Disk));
 
                 if driver.pools.for_flush(group, log_dir).queued() > 0 {
                     return Self::start(&driver, group, log_dir);

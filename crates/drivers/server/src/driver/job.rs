@@ -69,6 +69,18 @@ pub(super) const fn is_in_memory(job: &DiskJob) -> bool {
     matches!(job, DiskJob::UpdateHighWatermark(..) | DiskJob::Configure(..) | DiskJob::Flush(..))
 }
 
+/// Returns whether a job is on the path of records from producers to consumers.
+pub(super) const fn is_traffic(job: &DiskJob) -> bool {
+    matches!(
+        job,
+        DiskJob::Append(_)
+            | DiskJob::Read(..)
+            | DiskJob::Load(..)
+            | DiskJob::Flush(..)
+            | DiskJob::UpdateHighWatermark(..)
+    )
+}
+
 /// Returns the bytes that a job appends, or `None` if the job may take more than microseconds.
 fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
     let is_fast = disk == DiskState::Fast;

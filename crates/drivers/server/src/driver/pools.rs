@@ -6,6 +6,7 @@ use ottla_runtime::disk::FlushGroup;
 use tokio::runtime::Handle;
 
 use super::Pool;
+use super::job::is_traffic;
 
 /// The minimum size of the pools for slow disk jobs.
 const MIN_JOB_THREADS: usize = 8;
@@ -71,17 +72,6 @@ impl Pools {
     /// Returns the pool for consecutive disk jobs of one log that do not run inline.
     pub(super) fn for_jobs<'a>(&self, jobs: impl IntoIterator<Item = &'a DiskJob>, log_dir: Option<usize>) -> &Pool {
         let is_metadata = |job: &DiskJob| job.ordering_key() == Some(LogId::METADATA);
-        let is_traffic = |job: &DiskJob| {
-            matches!(
-                job,
-                DiskJob::Append(_)
-                    | DiskJob::Read(..)
-                    | DiskJob::Load(..)
-                    | DiskJob::Flush(..)
-                    | DiskJob::UpdateHighWatermark(..)
-            )
-        };
-
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
             None => &self.of(log_dir).records,
             Some(job) if is_metadata(job) => &self.quorum,

@@ -71,6 +71,15 @@ pub struct DiskSpace {
     pub usable_bytes: u64,
 }
 
+/// Counts the entries of a log directory's journal, from 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct EntryNumber(pub(crate) u64);
+
+impl EntryNumber {
+    /// Precedes all entries.
+    pub const NONE: Self = Self(0);
+}
+
 /// A job to run in the background.
 pub type Job = Box<dyn FnOnce() + Send>;
 
@@ -164,6 +173,11 @@ pub trait DiskFile: Any + fmt::Debug + Send + Sync {
 
     /// Makes the content and length durable.
     fn sync_data(&self) -> io::Result<()>;
+
+    /// Like [`DiskFile::sync_data`], but leaves the journal to the caller, who must flush it up to the returned entry.
+    fn sync_outside_journal(&self) -> io::Result<EntryNumber> {
+        self.sync_data().map(|()| EntryNumber::NONE)
+    }
 
     /// Appends record batches like [`DiskFile::write_at`], optimized for a flush that follows immediately.
     fn append_before_flush(&self, position: u64, bufs: &[IoSlice<'_>]) -> io::Result<()> {

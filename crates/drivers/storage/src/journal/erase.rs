@@ -122,19 +122,16 @@ impl Journal {
     /// Evicts the files from an area, unless its generation is later than `through`.
     fn evict_if_obsolete(&self, area: usize, through: u64) -> io::Result<()> {
         let mut state = self.state.lock();
-        let generation = state.content(area).generation;
-        if generation > through {
+        if state.content(area).generation > through {
             return Ok(());
         }
 
-        let files = state.files.get(area).cloned().unwrap_or_default();
+        let eviction = state.eviction(area);
         drop(state);
-        self.evict_area(area, generation, &files)?;
+        self.evict(&eviction)?;
 
-        // The writer may have reached the area in the meantime.
         let mut state = self.state.lock();
-        if state.content(area).generation == generation {
-            state.files.get_mut(area).expect("there is one file list per area").clear();
+        if state.end_eviction(area, &eviction) {
             self.erase_invalidations(&mut state, area)?;
         }
 

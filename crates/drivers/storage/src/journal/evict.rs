@@ -7,11 +7,9 @@
 use std::io::{self, IoSlice};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-
 use super::entry::ENTRY_MAGIC;
 use super::tail::DrainScope;
-use super::{Journal, Lifecycle, State, Tail};
+use super::{Journal, Lifecycle, State, Tail, try_each_in_parallel};
 use crate::DiskFile as _;
 
 /// The files that have entries in one area.
@@ -94,16 +92,11 @@ impl Journal {
             unsynced.extend(tail.release(*generation).map(|file| (tail, file)));
         }
 
-        // Hundreds of slow fsyncs in a row would hold back the appends for seconds.
-        let outcome = Mutex::new(Ok(()));
-        self.disk.run_parallel(unsynced.len(), &|index| {
-            let Some((tail, file)) = unsynced.get(index) else { return };
-            match self.sync(&**file) {
-                Ok(()) => tail.on_synced(*generation, active_generation - 1),
-                Err(error) => *outcome.lock() = Err(error),
-            }
-        });
-        outcome.into_inner()
+        try_each_in_parallel(&*self.disk, &unsynced, |(tail, file)| {
+            self.sync(&**file)?;
+            tail.on_synced(*generation, active_generation - 1);
+            Ok(())
+        })
     }
 
     /// Prepares an area that contains invalidation entries for reuse.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::tail::{DrainScope, ReadOutcome};
 use super::{Append, Journal, Tail};
-use crate::{Descriptor, DiskFile, OpenFiles};
+use crate::{Descriptor, DiskFile, EntryNumber, OpenFiles};
 
 /// An open segment file that routes appends through the journal.
 #[derive(Debug)]
@@ -97,7 +97,7 @@ impl DiskFile for JournaledFile {
 
         // The segment file must stay open for as long as it has journal entries. If the open file limit does not allow
         // that, bypass the journal.
-        let Some(file) = self.tail.file().or_else(|| self.open_files.retain(&self.file)) else {
+        let Some(file) = self.tail.file().or_else(|| self.open_files.retain_for_journal(&self.file)) else {
             return self.write_at(position, bufs);
         };
 
@@ -137,9 +137,13 @@ impl DiskFile for JournaledFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
+        self.journal.flush(self.sync_outside_journal()?)
+    }
+
+    fn sync_outside_journal(&self) -> io::Result<EntryNumber> {
         let has_entries = self.tail.mark_acked_via_journal();
         self.tail.unsynced.persist(|| self.file.sync_data())?;
-        if has_entries { self.journal.flush(&self.tail) } else { Ok(()) }
+        Ok(if has_entries { self.tail.last_entry() } else { EntryNumber::NONE })
     }
 
     fn descriptor(&self, range: Range<u64>) -> Option<Descriptor<'_>> {

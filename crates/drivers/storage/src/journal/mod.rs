@@ -3,24 +3,26 @@
 //! Some appends must be flushed immediately. Without the journal, they would need one fsync per partition, and each
 //! fsync would also have to persist the segment file's new length. Such appends go to one preallocated circular file
 //! instead, so that one fsync covers all partitions. The data is later drained, that is, copied into the segments in
-//! large blocks. All other appends go directly to their segments.
+//! large blocks. All other appends go directly to their segments, and so do large ones, which would take longer to write
+//! twice than to flush on their own.
 //!
-//! Callers see an ordinary file ([`JournaledFile`]) that keeps the guarantees of [`DiskFile`]. After a crash,
-//! [`Journal::start`] replays the journal before any log is opened, so log recovery does not need to know about the
-//! journal.
+//! Callers see an ordinary file ([`JournaledFile`]) that keeps the guarantees of [`DiskFile`], except that an append
+//! survives a crash of the process only after [`Journal::write_staged`]. After a crash, [`Journal::start`] replays the
+//! journal before any log is opened, so log recovery does not need to know about the journal.
 //!
 //! The journal file is divided into areas, which are used round-robin. Each use of an area has a new generation. Before
-//! the writer reuses an area, it evicts every segment file that has entries there. Eviction drains the file's data from
-//! that area. It also syncs the segment file if a flush of that data was acknowledged.
+//! the writer reuses an area, it [evicts](evict) every segment file that has entries there.
 
 mod checksum;
 mod entry;
 mod erase;
+mod evict;
 mod file;
 mod overlay;
 mod replay;
 mod scratch;
 mod tail;
+mod window;
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -31,7 +33,7 @@ use ottla_collections::OrdSet;
 use parking_lot::Mutex;
 
 use self::checksum::{checksum, verify};
-use self::entry::{ENTRY_MAGIC, Entry, FILE_HEADER_BYTES, Kind, Layout};
+use self::entry::{Entry, FILE_HEADER_BYTES, Kind, Layout};
 use self::erase::Erasure;
 pub(crate) use self::file::JournaledFile;
 pub(crate) use self::overlay::Overlay;
@@ -39,9 +41,10 @@ pub(crate) use self::replay::{Run, read_runs};
 use self::scratch::Scratch;
 pub(crate) use self::tail::Tail;
 use self::tail::{DrainScope, Extent};
+use self::window::Window;
 use crate::dirty::DirtyTracker;
 use crate::error::{into_fatal, is_disk_full};
-use crate::{Disk, DiskFile, FileMode};
+use crate::{Disk, DiskFile, EntryNumber, FileMode};
 
 /// The journal's file name within a log directory.
 const NAME: &str = "ottla.journal";
@@ -51,8 +54,12 @@ const TMP_NAME: &str = "ottla.journal.tmp";
 /// a log directory with such a subdirectory, and prints its name. It would otherwise run without the journal's records.
 const GUARD_NAME: &str = "ottla.journal.start_ottla_and_stop_it_cleanly_to_recover_records";
 /// Maximum number of segment files with entries in one area. Once it is reached, appends to other files bypass the
-/// journal.
-const MAX_FILES_PER_AREA: usize = 500;
+/// journal. It bounds the fsyncs of one eviction, for which the appends may have to wait.
+const MAX_FILES_PER_AREA: usize = 4000;
+/// An append of this size or more bypasses the journal.
+const LARGE_APPEND_BYTES: u32 = 112 << 10;
+/// The journal keeps this fraction of a block in memory.
+const WINDOW_DIVISOR: usize = 4;
 /// Minimum and maximum preallocation step for a segment file. The step starts small and grows with the file's length,
 /// so that thousands of nearly idle files do not each reserve the maximum.
 const RESERVED_BYTES: [u64; 2] = [64 << 10, 4 << 20];
@@ -135,14 +142,7 @@ enum Lifecycle {
     Absent,
     Creating,
     Unavailable,
-    Ready(Arc<dyn DiskFile>),
-}
-
-impl State {
-    /// Returns the generation in which the next area was last used, or 0 if it is unused.
-    fn oldest_generation(&self) -> u64 {
-        (self.generation + 1).saturating_sub(self.files.len() as u64)
-    }
+    Ready(Arc<Window>),
 }
 
 /// An append to a segment file.
@@ -196,7 +196,7 @@ impl Journal {
     }
 
     /// Turns the preallocation of segment files on or off. On a full disk, it would waste the reserve. Appends that
-    /// would need it bypass the journal meanwhile.
+    /// would need it bypass the journal meanwhile. The others are not staged, so that each can fail on its own.
     pub(crate) fn set_preallocation(&self, is_enabled: bool) {
         self.may_preallocate.store(is_enabled, Ordering::Relaxed);
     }
@@ -204,12 +204,11 @@ impl Journal {
     /// Journals an append. Returns `false` if the journal cannot accept it, in which case the caller writes to the
     /// segment file directly.
     fn write(self: &Arc<Self>, tail: &Arc<Tail>, file: &Arc<dyn DiskFile>, append: &Append<'_>) -> io::Result<bool> {
-        if self.config.areas == 0 {
+        if self.config.areas == 0 || append.len_bytes >= LARGE_APPEND_BYTES {
             return Ok(false);
         }
 
-        let path = tail.path.strip_prefix(&self.log_dir).ok().and_then(Path::to_str);
-        let Some(path) = path else { return Ok(false) };
+        let Some(path) = tail.name_in(&self.log_dir) else { return Ok(false) };
         let Some(reserved) = self.reserve(tail, &**file, append)? else { return Ok(false) };
 
         let mut state = self.state.lock();
@@ -239,7 +238,7 @@ impl Journal {
             path,
         };
 
-        let Some((journal_position, has_rotated)) = self.write_entry(&mut state, &*journal, entry, append.bufs)? else {
+        let Some((journal_position, has_rotated)) = self.write_entry(&mut state, &journal, entry, append.bufs)? else {
             return Ok(false);
         };
 
@@ -250,13 +249,13 @@ impl Journal {
         }
 
         let extent = Extent { position: append.position, len_bytes: append.len_bytes, journal_position };
-        tail.push(extent, generation, reserved, [file, &journal]);
+        tail.push(extent, generation, reserved, file, journal);
         drop(state);
         tail.last_entry.store(self.entries.mark_dirty(), Ordering::Release);
 
         if has_rotated {
             let this = Arc::clone(self);
-            self.disk.spawn(Box::new(move || this.evict_next_area()));
+            self.disk.spawn(Box::new(move || this.evict_ahead()));
         }
 
         Ok(true)
@@ -293,7 +292,7 @@ impl Journal {
     fn write_entry(
         &self,
         state: &mut State,
-        journal: &dyn DiskFile,
+        journal: &Window,
         mut entry: Entry<'_>,
         bufs: &[IoSlice<'_>],
     ) -> io::Result<Option<(u64, bool)>> {
@@ -314,10 +313,11 @@ impl Journal {
 
         let head = entry.to_bytes(self.salt);
         let journal_position = state.next + head.len() as u64;
-        let mut all = Vec::with_capacity(bufs.len() + 1);
-        all.push(IoSlice::new(&head));
-        all.extend_from_slice(bufs);
-        journal.write_at(state.next, &all)?;
+        if self.may_preallocate.load(Ordering::Relaxed) {
+            journal.stage(state.next, &head, bufs)?;
+        } else {
+            journal.write_at(state.next, &[&[IoSlice::new(&head)], bufs].concat())?;
+        }
         state.next += size;
 
         if entry.kind == Kind::Invalidation
@@ -327,64 +327,6 @@ impl Journal {
         }
 
         Ok(Some((journal_position, has_rotated)))
-    }
-
-    /// Evicts all files from the next area and makes it the active area.
-    fn rotate(&self, state: &mut State) -> io::Result<()> {
-        let next = (state.area + 1) % state.files.len();
-        self.evict_area(next, state.oldest_generation(), state.files.get(next).map_or(&[], Vec::as_slice))?;
-        state.files.get_mut(next).expect("there is one file list per area").clear();
-        self.erase_invalidations(state, next)?;
-        state.record_active_area();
-        state.area = next;
-        state.next = self.layout().start(next);
-        state.generation += 1;
-        Ok(())
-    }
-
-    /// Evicts `files` from an area, so that the area can be overwritten.
-    fn evict_area(&self, area: usize, generation: u64, files: &[Arc<Tail>]) -> io::Result<()> {
-        let start = self.layout().start(area);
-        let part = start..start + u64::from(self.config.area_bytes);
-
-        // One file after the other, so that they share a buffer.
-        for tail in files {
-            tail.drain(&DrainScope::JournalRange(part.clone()), &self.scratch)?;
-        }
-
-        // Hundreds of slow fsyncs in a row would hold back the appends for seconds.
-        let outcome = Mutex::new(Ok(()));
-        self.disk.run_parallel(files.len(), &|index| {
-            if let Some(tail) = files.get(index)
-                && let Err(error) = tail.release(generation, |file| self.sync(file))
-            {
-                *outcome.lock() = Err(error);
-            }
-        });
-        outcome.into_inner()
-    }
-
-    /// Prepares an area that contains invalidation entries for reuse.
-    ///
-    /// An invalidation entry cancels a file's earlier data entries, and reusing the area overwrites the invalidation.
-    /// If the canceled entries survived a power loss but the invalidation did not, they would be replayed. The canceled
-    /// entries are either earlier in this area, or in other areas that have since been overwritten. So first sync the
-    /// journal, which makes the overwrites of those other areas durable. Then zero the magic bytes of this area's first
-    /// entry and sync again, which discards the whole area atomically.
-    fn erase_invalidations(&self, state: &mut State, area: usize) -> io::Result<()> {
-        let Some(has_invalidation) = state.has_invalidation.get_mut(area).filter(|has_invalidation| **has_invalidation)
-        else {
-            return Ok(());
-        };
-
-        if let Lifecycle::Ready(journal) = &state.lifecycle {
-            self.sync(&**journal)?;
-            journal.write_at(self.layout().start(area), &[IoSlice::new(&[0; ENTRY_MAGIC.len()])])?;
-            self.sync(&**journal)?;
-        }
-
-        *has_invalidation = false;
-        Ok(())
     }
 
     fn check_not_failed(&self) -> io::Result<()> {
@@ -402,36 +344,25 @@ impl Journal {
         })
     }
 
-    /// Evicts the next area in the background, so that the writer does not have to wait for it.
-    fn evict_next_area(&self) {
-        let (next, oldest_generation, generation, files) = {
-            let state = self.state.lock();
-            let next = (state.area + 1) % state.files.len();
-            (next, state.oldest_generation(), state.generation, state.files.get(next).cloned().unwrap_or_default())
-        };
-
-        // Errors can be ignored here. The writer retries a failed write when it rotates, and a failed fsync sets
-        // `has_failed`, which the next append or housekeeping reports.
-        if self.evict_area(next, oldest_generation, &files).is_ok() {
-            let mut state = self.state.lock();
-            // Clear the area's file list, unless the journal has rotated in the meantime. New files are added only to
-            // the active area, so without a rotation every file in the list has now been evicted.
-            if state.generation == generation
-                && let Some(evicted) = state.files.get_mut(next)
-            {
-                evicted.clear();
-            }
+    fn file(&self) -> Option<Arc<Window>> {
+        match &self.state.lock().lifecycle {
+            Lifecycle::Ready(journal) => Some(Arc::clone(journal)),
+            Lifecycle::Absent | Lifecycle::Creating | Lifecycle::Unavailable => None,
         }
     }
 
-    /// Makes all of a file's entries durable. Skips the fsync if only other files have unsynced entries, because those
-    /// files are flushed separately.
-    fn flush(&self, tail: &Tail) -> io::Result<()> {
-        let journal = match &self.state.lock().lifecycle {
-            Lifecycle::Ready(journal) => Arc::clone(journal),
-            Lifecycle::Absent | Lifecycle::Creating | Lifecycle::Unavailable => return Ok(()),
-        };
-        self.entries.persist_up_to(tail.last_entry.load(Ordering::Acquire), || self.sync(&*journal))
+    /// Writes the entries of all appends so far, which then survive a crash of the process. May be repeated after an
+    /// error.
+    pub(crate) fn write_staged(&self) -> io::Result<()> {
+        self.file().map_or(Ok(()), |journal| journal.write_staged())
+    }
+
+    /// Makes the entries up to `last` durable. Skips the fsync if an earlier one has covered them.
+    pub(crate) fn flush(&self, last: EntryNumber) -> io::Result<()> {
+        if last == EntryNumber::NONE {
+            return Ok(());
+        }
+        self.entries.persist_up_to(last.0, || self.file().map_or(Ok(()), |journal| self.sync(&*journal)))
     }
 
     /// Drains a file and durably invalidates its entries, before the file is truncated, renamed or removed.
@@ -446,19 +377,19 @@ impl Journal {
             self.sync(&*file)?;
         }
 
-        let path = tail.path.strip_prefix(&self.log_dir).ok().and_then(Path::to_str).unwrap_or_default();
+        let path = tail.name_in(&self.log_dir).unwrap_or_default();
         let mut state = self.state.lock();
         if let Lifecycle::Ready(journal) = &state.lifecycle {
             let journal = Arc::clone(journal);
             let generation = state.generation;
             let entry = Entry { generation, kind: Kind::Invalidation, position: 0, len_bytes: 0, crc: 0, path };
-            self.write_entry(&mut state, &*journal, entry, &[])?;
+            self.write_entry(&mut state, &journal, entry, &[])?;
             state.erasure.request(tail.last_generation().min(generation));
         }
 
         drop(state);
         tail.last_entry.store(self.entries.mark_dirty(), Ordering::Release);
-        self.flush(tail)?;
+        self.flush(tail.last_entry())?;
         tail.clear();
         Ok(())
     }
@@ -477,7 +408,9 @@ impl Journal {
         let created = self.try_create();
         let mut state = self.state.lock();
         state.lifecycle = match created {
-            Ok(file) => Lifecycle::Ready(file),
+            Ok(file) => {
+                Lifecycle::Ready(Arc::new(Window::new(file, self.config.block_bytes as usize / WINDOW_DIVISOR)))
+            }
             // Continue without a journal. Flushes still work, only more slowly. If the disk is broken, the direct
             // writes will report it.
             Err(_) => {
@@ -566,6 +499,7 @@ impl Journal {
 
         if !is_busy {
             self.scratch.clear();
+            self.file().map_or(Ok(()), |journal| journal.release())?;
         }
 
         Ok(())
@@ -597,6 +531,21 @@ impl Journal {
         self.disk.remove_dir_all(&self.log_dir.join(GUARD_NAME))?;
         self.disk.sync_dir(&self.log_dir)
     }
+}
+
+/// Runs a job that syncs a file for each item. Hundreds of slow fsyncs in a row would take seconds.
+fn try_each_in_parallel<T: Sync>(
+    disk: &dyn Disk,
+    items: &[T],
+    job: impl Fn(&T) -> io::Result<()> + Sync,
+) -> io::Result<()> {
+    let outcome = Mutex::new(Ok(()));
+    disk.run_parallel(items.len(), &|index| {
+        if let Some(Err(error)) = items.get(index).map(&job) {
+            *outcome.lock() = Err(error);
+        }
+    });
+    outcome.into_inner()
 }
 
 fn unless_missing(removed: io::Result<()>) -> io::Result<()> {

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use ottla_collections::OrdMap;
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
-use super::{NAME, verify};
+use super::{NAME, try_each_in_parallel, verify};
 use crate::files::clean_shutdown;
 use crate::{Disk, DiskFile, FileMode};
 
@@ -39,13 +39,14 @@ struct Area {
 /// there is no journal.
 pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path) -> io::Result<()> {
     let Some(files) = read_runs(disk, log_dir)? else { return Ok(()) };
-    for (path, runs) in &files {
+    let files: Vec<_> = files.iter().collect();
+    try_each_in_parallel(disk, &files, |(path, runs)| {
         let file = disk.open(path, FileMode::Write)?;
-        for run in runs {
+        for run in *runs {
             file.write_at(run.position, &[IoSlice::new(&run.bytes)])?;
         }
-        file.sync_data()?;
-    }
+        file.sync_data()
+    })?;
 
     disk.remove_file(&log_dir.join(NAME))?;
     disk.sync_dir(log_dir)

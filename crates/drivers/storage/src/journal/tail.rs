@@ -7,21 +7,24 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
 
 use super::scratch::Scratch;
-use crate::DiskFile;
+use super::window::Window;
 use crate::dirty::DirtyTracker;
 use crate::disk::SECTOR_BYTES;
+use crate::{DiskFile, EntryNumber};
 
 /// The journal state of one segment file.
 #[derive(Debug)]
 pub(crate) struct Tail {
     /// The path of the segment file.
-    pub(super) path: PathBuf,
+    path: PathBuf,
+    /// See [`Self::name_in`].
+    name: OnceLock<Option<Box<str>>>,
     /// Held while data is copied from the journal into the segment file.
     draining: Mutex<()>,
     /// Set while a background job to drain full blocks is pending.
@@ -50,6 +53,8 @@ struct State {
     journaled_end: u64,
     /// The generation of the file's latest entry, whether or not that is still live.
     last_generation: u64,
+    /// The segment file durably has the data of its entries up to this generation.
+    synced_generation: u64,
 }
 
 #[derive(Debug)]
@@ -80,8 +85,8 @@ impl Extent {
 pub(super) enum DrainScope {
     /// Only full blocks.
     FullBlocks,
-    /// The data stored in this range of the journal file.
-    JournalRange(Range<u64>),
+    /// At least the data below this position of the segment file.
+    Below(u64),
     All,
 }
 
@@ -109,12 +114,22 @@ impl Tail {
 
         Self {
             path: path.to_owned(),
+            name: OnceLock::new(),
             draining: Mutex::new(()),
             is_drain_scheduled: AtomicBool::new(false),
             state: RwLock::default(),
             unsynced,
             last_entry: AtomicU64::new(0),
         }
+    }
+
+    /// Returns the path by which entries refer to the file, or `None` if they cannot.
+    pub(super) fn name_in(&self, log_dir: &Path) -> Option<&str> {
+        self.name.get_or_init(|| Some(self.path.strip_prefix(log_dir).ok()?.to_str()?.into())).as_deref()
+    }
+
+    pub(super) fn last_entry(&self) -> EntryNumber {
+        EntryNumber(self.last_entry.load(Ordering::Acquire))
     }
 
     /// Returns the end position of the tail, or `None` if the tail is empty.
@@ -163,7 +178,14 @@ impl Tail {
     }
 
     /// Records a newly written journal entry.
-    pub(super) fn push(&self, extent: Extent, generation: u64, reserved: u64, files: [&Arc<dyn DiskFile>; 2]) {
+    pub(super) fn push(
+        &self,
+        extent: Extent,
+        generation: u64,
+        reserved: u64,
+        file: &Arc<dyn DiskFile>,
+        journal: Arc<Window>,
+    ) {
         let mut state = self.state.write();
         debug_assert!(
             state.extents.back().is_none_or(|last| last.end() == extent.position),
@@ -173,10 +195,10 @@ impl Tail {
         state.extents.push_back(extent);
         state.appended_bytes += u64::from(extent.len_bytes);
 
-        let [file, journal] = files.map(Arc::clone);
-        state.binding = Some(Binding { file, journal, generation });
+        state.binding = Some(Binding { file: Arc::clone(file), journal, generation });
         state.journaled_end = state.journaled_end.max(extent.end());
         state.last_generation = generation;
+        state.synced_generation = state.synced_generation.min(generation - 1);
         state.reserved = reserved;
     }
 
@@ -245,7 +267,7 @@ impl Tail {
         let block = u64::from(block_bytes);
         let is_due = match scope {
             DrainScope::FullBlocks => undrained >= block,
-            DrainScope::JournalRange(part) => part.contains(&first.journal_position),
+            DrainScope::Below(position) => start < *position,
             DrainScope::All => true,
         };
         if !is_due {
@@ -269,36 +291,31 @@ impl Tail {
         state.binding.is_some()
     }
 
-    /// Lets the journal overwrite the file's entries of `generation`, which must have been drained. Syncs the segment
-    /// file if an acknowledged flush relies on the journal.
-    pub(super) fn release(
-        &self,
-        generation: u64,
-        sync: impl FnOnce(&dyn DiskFile) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let needs_sync = {
-            let mut state = self.state.write();
-            if !state.is_acked_via_journal {
-                self.unsynced.mark_dirty();
-            }
+    /// Returns whether the segment file durably has the data of its entries up to `generation`.
+    pub(super) fn is_synced_through(&self, generation: u64) -> bool {
+        self.state.read().synced_generation >= generation
+    }
 
-            let needs_sync = state.is_acked_via_journal;
-            if !needs_sync && state.has_no_entries_after(generation) {
-                state.binding = None;
+    /// Lets the journal overwrite the file's entries of `generation`, which must have been drained. If an acknowledged
+    /// flush relies on them, returns the segment file. The caller must then sync it, and call [`Self::on_synced`].
+    pub(super) fn release(&self, generation: u64) -> Option<Arc<dyn DiskFile>> {
+        let mut state = self.state.write();
+        if state.synced_generation < generation {
+            if state.is_acked_via_journal {
+                return state.binding.as_ref().map(|binding| Arc::clone(&binding.file));
             }
-            if needs_sync { state.binding.as_ref().map(|binding| Arc::clone(&binding.file)) } else { None }
-        };
-
-        if let Some(file) = needs_sync {
-            sync(&*file)?;
-            let mut state = self.state.write();
-            if state.has_no_entries_after(generation) {
-                state.binding = None;
-                state.is_acked_via_journal = false;
-            }
+            self.unsynced.mark_dirty();
         }
 
-        Ok(())
+        state.unbind_unless_entries_follow(generation);
+        None
+    }
+
+    /// Completes the release of the generation `released`. The entries up to `drained` were drained before the sync.
+    pub(super) fn on_synced(&self, released: u64, drained: u64) {
+        let mut state = self.state.write();
+        state.synced_generation = state.synced_generation.max(drained);
+        state.unbind_unless_entries_follow(released);
     }
 
     /// Returns the preallocated length and resets it to zero.
@@ -325,9 +342,12 @@ impl Tail {
 }
 
 impl State {
-    /// Returns whether the tail is empty and the file has no entry newer than `generation`.
-    fn has_no_entries_after(&self, generation: u64) -> bool {
-        self.extents.is_empty() && self.binding.as_ref().is_some_and(|binding| binding.generation <= generation)
+    /// Closes the segment file if the tail is empty and the file has no entry newer than `generation`.
+    fn unbind_unless_entries_follow(&mut self, generation: u64) {
+        if self.extents.is_empty() && self.binding.as_ref().is_some_and(|binding| binding.generation <= generation) {
+            self.binding = None;
+            self.is_acked_via_journal = false;
+        }
     }
 
     fn drop_below(&mut self, position: u64) {

@@ -3,20 +3,20 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{StorageError, StorageErrorKind};
+use parking_lot::RecursiveRwLockReadGuard;
 
-use super::Log;
-use crate::FileMode;
+use super::{Log, LogOffsets};
 use crate::disk::replace_file;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::FileKind;
 use crate::files::producer_snapshot::Snapshot;
 use crate::files::{checkpoint, partition_metadata};
 use crate::segment::{Segment, remove_if_exists};
+use crate::{EntryNumber, FileMode};
 
 /// Interval for advancing the checkpoint within the active segment. Equals the default of Kafka's
 /// `log.flush.offset.checkpoint.interval.ms`.
@@ -61,20 +61,49 @@ impl RecoveryCheckpoint {
     }
 }
 
+/// A flush that has yet to sync the journal.
+pub(crate) struct BegunFlush<'a> {
+    log: &'a Log,
+    _flushing: RecursiveRwLockReadGuard<'a, ()>,
+    /// `None` if the records are already durable.
+    synced: Option<SyncedSegments>,
+}
+
+/// The segment files are durable below `end`, except for what the journal has up to `last_entry`.
+#[derive(Debug, Clone, Copy)]
+struct SyncedSegments {
+    end: Offset,
+    last_entry: EntryNumber,
+}
+
+impl BegunFlush<'_> {
+    /// Returns the recovery point.
+    pub(crate) fn finish(self) -> Result<Offset, StorageError> {
+        if let Some(synced) = self.synced {
+            self.log.complete_flush(synced)?;
+        }
+
+        self.log.unmark_if_flushed()?;
+        Ok(self.log.offsets().recovery_point)
+    }
+}
+
 impl Log {
     /// Flushes the log to its end, unless everything below `up_to` is already durable. Returns the recovery point.
     ///
     /// A failed flush is never reported as a disk-full error, because callers may retry after that error and a flush
     /// cannot be retried safely.
     pub(crate) fn flush(&self, up_to: Offset) -> Result<Offset, StorageError> {
-        let _flushing = self.flushing.read();
-        let offsets = self.offsets();
-        let is_durable = up_to <= offsets.recovery_point;
-        let flushed =
-            if is_durable { offsets.recovery_point } else { self.flush_to(offsets.recovery_point, offsets.end)? };
+        self.begin_flush(up_to)?.finish()
+    }
 
-        self.unmark_if_flushed()?;
-        Ok(flushed)
+    /// Does the part of [`Self::flush`] that precedes the journal's fsync. One such fsync then serves all logs whose
+    /// flush has begun, whatever they append in the meantime.
+    pub(crate) fn begin_flush(&self, up_to: Offset) -> Result<BegunFlush<'_>, StorageError> {
+        let flushing = self.flushing.read();
+        let LogOffsets { recovery_point, end, .. } = self.offsets();
+        let synced = if up_to > recovery_point { Some(self.sync_segments(recovery_point, end)?) } else { None };
+        Ok(BegunFlush { log: self, _flushing: flushing, synced })
     }
 
     /// Returns whether syncing the journal is enough to flush this log.
@@ -218,8 +247,13 @@ impl Log {
         }
     }
 
-    fn flush_to(&self, from: Offset, to: Offset) -> Result<Offset, StorageError> {
-        self.with_segments(|| self.sync_segments(from, to))?;
+    fn flush_to(&self, from: Offset, to: Offset) -> Result<(), StorageError> {
+        self.complete_flush(self.sync_segments(from, to)?)
+    }
+
+    fn complete_flush(&self, synced: SyncedSegments) -> Result<(), StorageError> {
+        self.shared.journal.flush(synced.last_entry).context("flush the journal in", self.parent())?;
+
         match self.save_epochs() {
             // A full disk is safe to ignore: recovery rebuilds the epochs beyond the checkpoint, and the checkpoint
             // cannot advance until the epoch file is written.
@@ -229,28 +263,34 @@ impl Log {
 
         self.sync_dir_entries()?;
         let mut offsets = self.offsets.lock();
-        offsets.recovery_point = offsets.recovery_point.max(to.min(offsets.end));
-        Ok(offsets.recovery_point)
+        offsets.recovery_point = offsets.recovery_point.max(synced.end.min(offsets.end));
+        Ok(())
     }
 
-    fn sync_segments(&self, from: Offset, to: Offset) -> Result<(), StorageError> {
-        let segments: Vec<Arc<Segment>> = self.segments.read().clone();
-        for (at, segment) in segments.iter().enumerate() {
+    fn sync_segments(&self, from: Offset, to: Offset) -> Result<SyncedSegments, StorageError> {
+        self.with_segments(|| {
             // Include a segment that ends exactly at `from`. If it was sealed after the last flush, the files written
             // by the roll are unsynced.
-            if segment.state().next_offset < from || segment.base >= to {
-                continue;
+            let segments = self.segments_from(Offset::new(from.get() - 1));
+
+            let mut last_entry = EntryNumber::NONE;
+            for (at, segment) in segments.iter().enumerate() {
+                if segment.state().next_offset < from || segment.base >= to {
+                    continue;
+                }
+
+                let synced = segment.file()?.sync_outside_journal();
+                last_entry = last_entry.max(synced.map_err(into_fatal).context("flush", segment.path())?);
+
+                if let Some(next) = segments.get(at + 1) {
+                    segment.sync_sealed_indexes()?;
+                    // Tolerate a missing snapshot, because retention may have deleted it in the meantime.
+                    self.sync_if_exists(&FileKind::ProducerSnapshot.path(&self.dir, next.base))?;
+                }
             }
 
-            segment.file()?.sync_data().map_err(into_fatal).context("flush", segment.path())?;
-            if let Some(next) = segments.get(at + 1) {
-                segment.sync_sealed_indexes()?;
-                // Tolerate a missing snapshot, because retention may have deleted it in the meantime.
-                self.sync_if_exists(&FileKind::ProducerSnapshot.path(&self.dir, next.base))?;
-            }
-        }
-
-        Ok(())
+            Ok(SyncedSegments { end: to, last_entry })
+        })
     }
 
     pub(super) fn sync_if_exists(&self, path: &Path) -> Result<(), StorageError> {

@@ -53,6 +53,7 @@ pub(crate) use clean::DirtyTombstones;
 pub(crate) use damage::LogScrubber;
 pub(crate) use erase::Erasure;
 pub(crate) use export::{Export, ExportedIndexes};
+pub(crate) use flush::BegunFlush;
 pub(crate) use future::FutureLog;
 pub(crate) use open::OpenedLog;
 pub(crate) use read::Destination;

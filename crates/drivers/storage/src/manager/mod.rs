@@ -24,6 +24,7 @@ mod stray;
 mod stray_cleanup;
 mod takeover;
 mod truncation;
+mod writes;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -33,8 +34,8 @@ use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
-    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogSearch, LogWrite, ProducerExpiration,
-    ReadSlice, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset, is_group_topic,
+    LogConfig, LogDirUsage, LogId, LogRead, LogSearch, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits,
+    StorageError, StorageErrorKind, TimestampAndOffset, is_group_topic,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -231,23 +232,24 @@ impl LogManager {
     fn with_log<T>(
         &self,
         id: LogId,
-        mut job: impl FnMut(&LogDir, &Log) -> Result<T, StorageError>,
+        mut job: impl FnMut(&Arc<LogDir>, &Log) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         loop {
             let (log_dir, log) = self.find(id)?;
             log_dir.check_online()?;
 
-            let error = match job(&log_dir, &log) {
-                Ok(result) => return Ok(result),
-                Err(_) if log.has_moved() => continue,
-                Err(error) => error,
-            };
-            if error.kind == StorageErrorKind::Corrupt {
-                self.track_suspicion(&log);
+            match job(&log_dir, &log) {
+                Err(_) if log.has_moved() => {}
+                result => return result.map_err(|error| self.handle_log_error(&log_dir, &log, error)),
             }
-
-            return Err(if log.is_deleted() { missing(id) } else { self.handle_error(&log_dir, error) });
         }
+    }
+
+    fn handle_log_error(&self, log_dir: &LogDir, log: &Log, error: StorageError) -> StorageError {
+        if error.kind == StorageErrorKind::Corrupt {
+            self.track_suspicion(log);
+        }
+        if log.is_deleted() { missing(log.id) } else { self.handle_error(log_dir, error) }
     }
 
     /// Like `with_log`, for the rest of the crate. Also finds a kept log that has been opened.
@@ -266,18 +268,22 @@ impl LogManager {
     fn modify_log<T>(
         &self,
         log: LogId,
-        job: impl Fn(&LogDir, &Log) -> Result<T, StorageError>,
+        mut job: impl FnMut(&Arc<LogDir>, &Log) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         self.with_log(log, |log_dir, log| {
             let result = job(log_dir, log);
-            self.track_recovery_checkpoint(log);
-
-            // The job may have removed the last damaged range, which a rebuild was waiting for.
-            if log.derived().has_damage() {
-                self.track_suspicion(log);
-            }
+            self.track_modification(log);
             result
         })
+    }
+
+    fn track_modification(&self, log: &Log) {
+        self.track_recovery_checkpoint(log);
+
+        // The last damaged range may be gone, which a rebuild was waiting for.
+        if log.derived().has_damage() {
+            self.track_suspicion(log);
+        }
     }
 
     fn handle_error(&self, log_dir: &LogDir, error: StorageError) -> StorageError {
@@ -291,51 +297,6 @@ impl LogManager {
     fn logs_in(&self, log_dir: &LogDir) -> Vec<Arc<Log>> {
         let logs = self.logs.read();
         logs.values().filter(|(at, _)| std::ptr::eq(Arc::as_ptr(at), log_dir)).map(|(_, log)| Arc::clone(log)).collect()
-    }
-
-    /// Appends batches atomically. Appends to one log are serialized, while reads and flushes run concurrently.
-    ///
-    /// # Errors
-    /// On error, none of the batches becomes readable, although after an I/O error recovery may find some of them on
-    /// disk. After [`StorageErrorKind::Full`], every append fails with the
-    /// same error until the caller learns the log end offset, by calling [`LogManager::open`] again or by truncating
-    /// the log. This stops appends that are already in flight from leaving a hole.
-    pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
-        self.modify_log(write.log, |log_dir, log| {
-            if is_group_topic(&log.topic) {
-                return self.append_for_groups(log_dir, log, write);
-            }
-
-            if log.id != LogId::METADATA {
-                self.check_space_for_data(log_dir).inspect_err(|_| log.reject_appends())?;
-            } else if !log.rejects_appends() {
-                return self.with_reserve(log_dir, Share::All, || {
-                    log.resume_appends();
-                    log.append(write)
-                });
-            }
-
-            log.append(write)
-        })
-    }
-
-    /// Makes everything below `up_to` durable. The report may cover more. Appends and reads run concurrently.
-    ///
-    /// # Errors
-    /// A failed fsync takes the log directory offline, because a retry could falsely succeed.
-    pub fn flush(&self, log: LogId, up_to: Offset) -> Result<FlushReport, StorageError> {
-        self.modify_log(log, |_, log| Ok(FlushReport { up_to: log.flush(up_to)? }))
-    }
-
-    /// If syncing the journal is enough to flush this log, returns the id of the journal's log directory. Returns
-    /// `None` if the log needs its own fsync.
-    ///
-    /// One journal sync covers all logs that use the same journal. After that sync, their earlier journaled appends
-    /// need no further fsync.
-    #[must_use]
-    pub fn journal_of(&self, log: LogId) -> Option<Uuid> {
-        let (log_dir, log) = self.find(log).ok()?;
-        log.relies_on_journal().then_some(log_dir.id)
     }
 
     /// Reads whole batches. On a real disk, the result normally holds a [`FileSlice`](crate::FileSlice).

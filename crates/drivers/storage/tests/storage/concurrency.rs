@@ -1,4 +1,4 @@
-//! Truncation concurrent with flushes, compaction, offset lookups and reads.
+//! Truncation concurrent with flushes, compaction, offset lookups and reads, and appends concurrent with flushes.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
@@ -8,8 +8,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, OffsetQuery, Verification};
-use ottla_storage::{CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, LogManager, MemDisk};
+use ottla_protocol::log::{CleanupPolicy, DiskReport, LogConfig, LogRead, OffsetQuery, Verification};
+use ottla_storage::{
+    CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, JournalConfig, LogManager, MemDisk,
+};
 
 use crate::support::*;
 
@@ -50,6 +52,29 @@ impl Watch {
             }
         }
     }
+
+    /// Runs `job`, and calls `meanwhile` when that has synced a watched file.
+    fn interleave(&self, job: impl FnOnce() + Send, meanwhile: impl FnOnce()) {
+        std::thread::scope(|scope| {
+            self.is_armed.store(true, Ordering::Release);
+            let job = scope.spawn(job);
+            while !self.is_reached.load(Ordering::Acquire) {
+                assert!(!job.is_finished() || self.is_reached.load(Ordering::Acquire), "the job synced no such file");
+                std::thread::yield_now();
+            }
+
+            meanwhile();
+            self.is_done.store(true, Ordering::Release);
+        });
+    }
+}
+
+fn watching(disk: &MemDisk, name: &'static str) -> (Harness, Arc<Watch>) {
+    let [is_armed, is_reached, is_done] = [false; 3].map(AtomicBool::new);
+    let watch = Arc::new(Watch { name, is_armed, is_reached, is_done });
+    let mut harness = Harness::on(disk);
+    harness.disk = Arc::new(SlowDisk { disk: disk.clone(), watch: Arc::clone(&watch) });
+    (harness, watch)
 }
 
 impl Disk for SlowDisk {
@@ -148,25 +173,12 @@ fn truncate_during(
     truncate: impl FnOnce(&LogManager),
 ) -> Vec<LogManager> {
     let disk = MemDisk::new(1);
-    let [is_armed, is_reached, is_done] = [false; 3].map(AtomicBool::new);
-    let watch = Arc::new(Watch { name, is_armed, is_reached, is_done });
-    let slow = Arc::new(SlowDisk { disk: disk.clone(), watch: Arc::clone(&watch) });
-    let mut harness = Harness::on(&disk);
-    harness.disk = slow;
+    let (harness, watch) = watching(&disk, name);
     let node = harness.start();
     open(&node, settings.clone());
     let end = fill(&node, 0, 40);
     node.update_high_watermark(LOG, at(end));
-    std::thread::scope(|scope| {
-        watch.is_armed.store(true, Ordering::Release);
-        let job = scope.spawn(|| job(&node));
-        while !watch.is_reached.load(Ordering::Acquire) {
-            assert!(!job.is_finished() || watch.is_reached.load(Ordering::Acquire), "the job synced no matching file");
-            std::thread::yield_now();
-        }
-        truncate(&node);
-        watch.is_done.store(true, Ordering::Release);
-    });
+    watch.interleave(|| job(&node), || truncate(&node));
     assert_eq!(all(&node, 0).last(), Some(&(open(&node, settings.clone()).log_end_offset.get() - 2)));
     let flushed = open(&node, settings.clone()).recovery_point;
     let after_crash = |_| Harness::on(&disk.crash(CrashKind::Power { reorders_dir_entries: true })).start();
@@ -188,6 +200,29 @@ fn flush_does_not_cover_batches_appended_after_a_concurrent_truncation() {
     // Pause the flush while it syncs the leader epoch checkpoint. The truncation then starts after the batches are
     // synced, but before the recovery point advances.
     truncate_during("leader-epoch", &LogConfig { segment_bytes: 1 << 20, ..config() }, flush, truncate);
+}
+
+/// Covering them would take another fsync for each log, before any of the flushes is reported.
+#[test]
+fn a_shared_flush_does_not_wait_for_appends_that_arrive_during_its_fsync() {
+    let (harness, watch) = watching(&MemDisk::new(1), "ottla.journal");
+    let node = harness.start_with(JournalConfig { areas: 3, area_bytes: 1 << 20, block_bytes: 64 << 10 });
+    let logs = [1, 2, 3].map(|number| log_id(100 + number));
+    for (log, name) in logs.iter().zip(["a", "b", "c"]) {
+        node.open(&open_request(*log, name, flush_config())).unwrap();
+    }
+
+    let append_to_all =
+        |offset| logs.iter().for_each(|log| _ = append_to(&node, *log, vec![large(offset, 9)]).unwrap());
+    append_to_all(0);
+    append_to_all(1);
+
+    let flush = || {
+        for report in node.flush_all(&logs.map(|log| (log, at(2)))) {
+            assert!(matches!(report, DiskReport::Flushed(_, Ok(flushed)) if flushed.up_to == at(2)), "{report:?}");
+        }
+    };
+    watch.interleave(flush, || append_to_all(2));
 }
 
 #[test]

@@ -38,6 +38,7 @@ mod postponed_rolls;
 mod real_full_disk;
 mod reserve;
 mod shared_verification;
+mod shared_writes;
 mod stopped;
 mod support;
 mod takeover;
