@@ -8,8 +8,9 @@ use ottla_instructions::Workload;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[library_benchmark(teardown = Workload::check)]
-#[bench::small_produce(Workload::produce(1))]
-#[bench::replicated_write(Workload::produce(3))]
+#[bench::small_produce(Workload::produce(1, 1))]
+#[bench::wide_produce(Workload::produce(50, 1))]
+#[bench::replicated_write(Workload::produce(1, 3))]
 #[bench::tailing_fetch(Workload::tailing_fetch())]
 #[bench::commit(Workload::commit())]
 #[bench::heartbeat(Workload::heartbeat())]

@@ -13,7 +13,7 @@ use ottla_engine::{Effect, Effects, Input, Node, NodeSetup, Now};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::log::DiskJob;
 use ottla_runtime::connection::Admission;
-use ottla_runtime::disk::{LogQueues, Queued};
+use ottla_runtime::disk::{LogQueue, LogQueues, Queued};
 use ottla_runtime::validation::{PendingChecks, Tier};
 use ottla_storage::{JournalConfig, LogManager, LogManagerConfig, RealDisk};
 
@@ -37,6 +37,10 @@ pub(crate) struct Machine {
     storage: LogManager,
     log_queues: LogQueues,
     effects: Effects,
+    /// The effects of a step that are not in a log's queue.
+    unqueued: Effects,
+    /// The log queues that a step has given jobs to.
+    owned_queues: Vec<Arc<LogQueue>>,
 }
 
 impl Machine {
@@ -75,6 +79,8 @@ impl Machine {
             storage,
             log_queues: LogQueues::default(),
             effects: Effects::new(),
+            unqueued: Effects::new(),
+            owned_queues: Vec::new(),
         }
     }
 
@@ -86,12 +92,9 @@ impl Machine {
 
     /// Steps the engine with the inbox, and executes the effects. Their results become the next inbox.
     pub(crate) fn step(&mut self, now: Now, outputs: &mut Vec<Output>) {
-        let mut effects = std::mem::take(&mut self.effects);
-        self.inbox.iter().for_each(|input| self.log_queues.on_input(input));
-        self.node.step_all(now, &mut self.inbox.drain(..), &mut effects, &mut NoopObserver);
-        // The production driver asks after every step.
-        std::hint::black_box(self.node.next_deadline());
+        self.step_under_lock(now);
 
+        let mut effects = std::mem::take(&mut self.unqueued);
         for effect in effects.drain(..) {
             match effect {
                 Effect::Respond(id, response) => outputs.push(Output::Response(id, response)),
@@ -108,19 +111,42 @@ impl Machine {
                 other => panic!("no workload causes {other:?}"),
             }
         }
-        self.effects = effects;
+        self.unqueued = effects;
+
+        let mut queues = std::mem::take(&mut self.owned_queues);
+        for queue in queues.drain(..) {
+            while let Some(jobs) = queue.take() {
+                jobs.into_iter().for_each(|job| self.execute(job));
+            }
+        }
+        self.owned_queues = queues;
+    }
+
+    /// Does what the production driver does under the core lock. `bench/run instructions` finds this function in the
+    /// profile by its name.
+    #[inline(never)]
+    fn step_under_lock(&mut self, now: Now) {
+        let mut inputs = self.inbox.drain(..).inspect(|input| self.log_queues.on_input(input));
+        self.node.step_all(now, &mut inputs, &mut self.effects, &mut NoopObserver);
+        drop(inputs);
+
+        for effect in self.effects.drain(..) {
+            let Effect::Disk(job) = effect else {
+                self.unqueued.push(effect);
+                continue;
+            };
+            match self.log_queues.push(job) {
+                Queued::Unordered(job) => self.unqueued.push(Effect::Disk(job)),
+                Queued::Owned(queue) => self.owned_queues.push(queue),
+                Queued::Waiting => {}
+            }
+        }
+
+        std::hint::black_box(self.node.next_deadline());
     }
 
     fn execute(&mut self, job: DiskJob) {
-        match self.log_queues.push(job) {
-            Queued::Unordered(job) => self.inbox.extend(self.storage.execute(job).map(Input::Disk)),
-            Queued::Owned(queue) => {
-                while let Some(jobs) = queue.take() {
-                    self.inbox.extend(jobs.into_iter().filter_map(|job| self.storage.execute(job)).map(Input::Disk));
-                }
-            }
-            Queued::Waiting => unreachable!("each queue is drained at once"),
-        }
+        self.inbox.extend(self.storage.execute(job).map(Input::Disk));
     }
 }
 
@@ -135,8 +161,6 @@ fn properties(index: usize, count: usize, log_dir: &Path, cluster_id: &str) -> P
         ("controller.listener.names", "CONTROLLER".to_owned()),
         ("controller.quorum.voters", voters.join(",")),
         ("offsets.topic.num.partitions", "1".to_owned()),
-        // The workloads count the path of a request, without the flushes that it may wait for.
-        ("ottla.flush.before.ack", "false".to_owned()),
         // Its steps would be counted with the requests.
         ("ottla.log.scrub.bytes.per.second", "0".to_owned()),
     ];

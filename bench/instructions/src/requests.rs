@@ -1,4 +1,4 @@
-//! The requests of the workloads. They concern one partition, and one member of one group.
+//! The requests of the workloads. They concern one topic, and one member of one group.
 
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
@@ -18,28 +18,36 @@ const GROUP: &str = "bench";
 const MEMBER: &str = "member";
 const TIMEOUT_MS: i32 = 30_000;
 
-/// The first of the `replicas` nodes becomes the leader.
-pub(crate) fn create_topic(replicas: usize) -> CreateTopicsRequest {
-    let assignment = CreatableReplicaAssignment { broker_ids: (0..).take(replicas).collect(), ..Default::default() };
+/// The first of the `replicas` nodes becomes the leader of all partitions.
+pub(crate) fn create_topic(partitions: i32, replicas: usize) -> CreateTopicsRequest {
+    let broker_ids: Vec<i32> = (0..).take(replicas).collect();
+    let assignment = |partition_index| CreatableReplicaAssignment {
+        partition_index,
+        broker_ids: broker_ids.clone(),
+        ..Default::default()
+    };
     let topic = CreatableTopic {
         name: TOPIC.to_owned(),
         num_partitions: -1,
         replication_factor: -1,
-        assignments: vec![assignment],
+        assignments: (0..partitions).map(assignment).collect(),
         ..Default::default()
     };
     CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..Default::default() }
 }
 
-/// Writes one record of 100 bytes as Java's producer does by default: idempotently, and with `acks=all`.
-pub(crate) fn produce(topic_id: Uuid, sequence: i32) -> ProduceRequest {
+/// Writes one record of 100 bytes to each partition as Java's producer does by default: idempotently, and with
+/// `acks=all`.
+pub(crate) fn produce(topic_id: Uuid, partitions: i32, sequence: i32) -> ProduceRequest {
     let base_sequence = Some(Sequence::new(sequence));
     let producer = ProducerBatch { id: ProducerId::new(0), epoch: ProducerEpoch::new(0), base_sequence };
     let mut batch = BatchBuilder::new().producer(Some(producer));
     batch.push(&NewRecord { timestamp: Timestamp::new(START_MS), key: None, value: Some(&[7; 100]), headers: &[] });
 
-    let partition = PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() };
-    let topic = TopicProduceData { topic_id, partition_data: vec![partition], ..Default::default() };
+    let records = Records::Memory(batch.build());
+    let partition = |index| PartitionProduceData { index, records: Some(records.clone()), ..Default::default() };
+    let partition_data = (0..partitions).map(partition).collect();
+    let topic = TopicProduceData { topic_id, partition_data, ..Default::default() };
     ProduceRequest { acks: -1, timeout_ms: TIMEOUT_MS, topic_data: vec![topic], ..Default::default() }
 }
 

@@ -22,32 +22,33 @@ pub struct Workload {
 }
 
 impl Workload {
-    /// One record is written to each of `replicas` nodes, and acknowledged. The count includes all nodes.
-    pub fn produce(replicas: usize) -> Self {
-        let mut workload = Self::with_one_record(replicas);
+    /// One record is written to each of `partitions` partitions, on each of `replicas` nodes, and acknowledged. The
+    /// count includes all nodes.
+    pub fn produce(partitions: i32, replicas: usize) -> Self {
+        let mut workload = Self::with_one_record(partitions, replicas);
         for sequence in 1..=OPERATIONS {
-            workload.add(workload.client, requests::produce(workload.topic_id, sequence));
+            workload.add(workload.client, requests::produce(workload.topic_id, partitions, sequence));
         }
         workload
     }
 
     /// A fetch waits at the end of the log, until a record is written. The count includes that write.
     pub fn tailing_fetch() -> Self {
-        let mut workload = Self::with_one_record(1);
+        let mut workload = Self::with_one_record(1, 1);
         let consumer = workload.cluster.connect();
         let response = workload.cluster.call(consumer, requests::fetch(workload.topic_id, 0, 0));
         let ResponseBody::Fetch(first) = response else { unreachable!("a response matches its request") };
 
         for offset in 1..=OPERATIONS {
             workload.add(consumer, requests::fetch(workload.topic_id, first.session_id, offset));
-            workload.add(workload.client, requests::produce(workload.topic_id, offset));
+            workload.add(workload.client, requests::produce(workload.topic_id, 1, offset));
         }
         workload
     }
 
     /// A group member commits one offset.
     pub fn commit() -> Self {
-        let mut workload = Self::with_one_record(1);
+        let mut workload = Self::with_one_record(1, 1);
         let member_epoch = workload.join_group();
         for offset in 1..=OPERATIONS {
             workload.add(workload.client, requests::commit(workload.topic_id, member_epoch, offset));
@@ -57,7 +58,7 @@ impl Workload {
 
     /// A member of a stable group sends a heartbeat.
     pub fn heartbeat() -> Self {
-        let mut workload = Self::with_one_record(1);
+        let mut workload = Self::with_one_record(1, 1);
         let member_epoch = workload.join_group();
         for _ in 1..=OPERATIONS {
             workload.add(workload.client, requests::heartbeat(member_epoch));
@@ -82,15 +83,15 @@ impl Workload {
         }
     }
 
-    fn with_one_record(replicas: usize) -> Self {
+    fn with_one_record(partitions: i32, replicas: usize) -> Self {
         let mut cluster = Cluster::start(replicas);
         let client = cluster.connect();
-        let response = cluster.call(client, requests::create_topic(replicas));
+        let response = cluster.call(client, requests::create_topic(partitions, replicas));
         let ResponseBody::CreateTopics(created) = response else { unreachable!("a response matches its request") };
 
         let topic_id = created.topics[0].topic_id;
         let mut workload = Self { cluster, topic_id, client, requests: Vec::new() };
-        workload.retry(requests::produce(topic_id, 0));
+        workload.retry(requests::produce(topic_id, partitions, 0));
         workload
     }
 
@@ -126,7 +127,7 @@ impl Workload {
 
 fn is_success(response: &ResponseBody) -> bool {
     match response {
-        ResponseBody::Produce(body) => body.responses[0].partition_responses[0].error_code == 0,
+        ResponseBody::Produce(body) => body.responses[0].partition_responses.iter().all(|it| it.error_code == 0),
         ResponseBody::Fetch(body) => {
             let records = body.responses.first().and_then(|topic| topic.partitions[0].records.as_ref());
             records.is_some_and(|records| records.size_bytes() > 0)
