@@ -5,6 +5,9 @@ use core::borrow::Borrow;
 use core::cmp::Ordering;
 use core::ops::Bound;
 
+/// The size of the largest chunk that a map keeps after its last entry is removed.
+const RETAINED_BYTES: usize = 512;
+
 /// The place of an entry, or of the gap before it. `index` may be the length of the chunk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Position {
@@ -15,7 +18,8 @@ pub(crate) struct Position {
 /// Entries in ascending order of their keys.
 ///
 /// No chunk is empty or has more than [`Self::CAPACITY`] entries, and any two adjacent chunks together have more than
-/// half that number. So memory is proportional to the number of entries.
+/// half that number. So memory is proportional to the number of entries. The exception is a map without entries, which
+/// may keep one small chunk: many maps hold an entry only while a request is in flight.
 #[derive(Clone)]
 pub(crate) struct Chunks<K, V> {
     pub(crate) list: Vec<Vec<(K, V)>>,
@@ -35,26 +39,49 @@ impl<K, V> Chunks<K, V> {
     }
 
     /// Returns the position of `key`, or as the error the position at which it belongs.
+    #[inline]
     pub(crate) fn search<Q: Ord + ?Sized>(&self, key: &Q) -> Result<Position, Position>
     where
         K: Borrow<Q>,
     {
-        let Some((_, later)) = self.list.split_first() else { return Err(Position::default()) };
-        let chunk = later.partition_point(|chunk| chunk[0].0.borrow() <= key);
-        let entries = &self.list[chunk];
+        // Most maps that a request consults are empty or have one chunk. Only that decision is inlined, to keep the
+        // code small.
+        if self.len == 0 {
+            return Err(Position::default());
+        }
 
+        let chunk = if self.list.len() == 1 { 0 } else { self.find_chunk(key) };
+        match Self::search_chunk(&self.list[chunk], key) {
+            Ok(index) => Ok(Position { chunk, index }),
+            Err(index) => Err(Position { chunk, index }),
+        }
+    }
+
+    #[inline(never)]
+    fn find_chunk<Q: Ord + ?Sized>(&self, key: &Q) -> usize
+    where
+        K: Borrow<Q>,
+    {
+        self.list[1..].partition_point(|chunk| chunk[0].0.borrow() <= key)
+    }
+
+    #[inline(never)]
+    fn search_chunk<Q: Ord + ?Sized>(entries: &[(K, V)], key: &Q) -> Result<usize, usize>
+    where
+        K: Borrow<Q>,
+    {
         let mut low = 0;
         let mut high = entries.len();
         while low < high {
             let index = low + (high - low) / 2;
             match entries[index].0.borrow().cmp(key) {
                 Ordering::Less => low = index + 1,
-                Ordering::Equal => return Ok(Position { chunk, index }),
+                Ordering::Equal => return Ok(index),
                 Ordering::Greater => high = index,
             }
         }
 
-        Err(Position { chunk, index: low })
+        Err(low)
     }
 
     /// Returns the gaps at the start and at the end of a range, or `None` if the range has no entries.
@@ -87,7 +114,7 @@ impl<K, V> Chunks<K, V> {
     }
 
     pub(crate) fn last(&self) -> Option<Position> {
-        Some(Position { index: self.list.last()?.len() - 1, chunk: self.list.len() - 1 })
+        Some(Position { index: self.list.last()?.len().checked_sub(1)?, chunk: self.list.len() - 1 })
     }
 
     pub(crate) fn get(&self, at: Position) -> (&K, &V) {
@@ -127,11 +154,16 @@ impl<K, V> Chunks<K, V> {
         self.value_mut(at)
     }
 
+    #[inline(never)]
     pub(crate) fn remove(&mut self, at: Position) -> (K, V) {
         let entry = self.list[at.chunk].remove(at.index);
         self.len -= 1;
 
-        if self.list[at.chunk].is_empty() {
+        if let [only] = &self.list[..] {
+            if self.len == 0 && only.capacity() * size_of::<(K, V)>() > RETAINED_BYTES {
+                self.list.clear();
+            }
+        } else if self.list[at.chunk].is_empty() {
             self.list.remove(at.chunk);
         } else {
             self.merge_with_previous(at.chunk + 1);
@@ -174,7 +206,7 @@ impl<K, V> Chunks<K, V> {
 
     /// Removes the entries from `at` on, and returns them.
     pub(crate) fn split_off(&mut self, at: Position) -> Self {
-        if self.list.is_empty() {
+        if self.len == 0 {
             return Self::new();
         }
 

@@ -53,6 +53,7 @@ impl<K, V> OrdMap<K, V> {
     }
 
     /// Removes the entry with the lowest key, and returns it.
+    #[inline]
     pub fn pop_first(&mut self) -> Option<(K, V)> {
         Some(self.0.remove(self.0.first()?))
     }
@@ -183,6 +184,7 @@ impl<K: Ord, V> OrdMap<K, V> {
     }
 
     /// Removes the entry of `key`, and returns its value.
+    #[inline]
     pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
@@ -191,6 +193,7 @@ impl<K: Ord, V> OrdMap<K, V> {
     }
 
     /// Removes the entry of `key`, and returns it.
+    #[inline]
     pub fn remove_entry<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<(K, V)>
     where
         K: Borrow<Q>,

@@ -65,7 +65,7 @@ fn assert_equivalent(map: &OrdMap<u8, Value>, model: &BTreeMap<u8, Value>) {
     assert_eq!(map.len(), model.len());
     assert_eq!((map.first_key_value(), map.last_key_value()), (model.first_key_value(), model.last_key_value()));
     let sizes: Vec<usize> = map.0.list.iter().map(Vec::len).collect();
-    assert!(sizes.iter().all(|size| (1..=CAPACITY).contains(size)), "{sizes:?}");
+    assert!(sizes == [0] || sizes.iter().all(|size| (1..=CAPACITY).contains(size)), "{sizes:?}");
     assert!(sizes.windows(2).all(|pair| pair[0] + pair[1] > CAPACITY / 2), "{sizes:?}");
 }
 
