@@ -183,6 +183,8 @@ impl BatchBuilder {
         self.record_count += 1;
 
         let length = record_bytes(timestamp_delta, offset_delta, record);
+        let size_bytes = self.size_bytes() + varlong_bytes(i64::from(to_i32(length))) + length;
+        self.buffer.reserve(size_bytes - self.buffer.len());
         self.buffer.resize(self.size_bytes(), 0);
         put_varint(to_i32(length), &mut self.buffer);
 

@@ -6,6 +6,9 @@ use bytes::Bytes;
 
 use super::{EncodeError, Writer};
 
+/// Enough for a topic id, which is the commonest tagged field.
+const TYPICAL_FIELD_BYTES: usize = 16;
+
 /// Tagged fields that are not in the message definitions. They are preserved when the message is encoded again.
 ///
 /// Clones share the fields, so splitting a request into many parts does not multiply its size.
@@ -44,7 +47,7 @@ impl UnknownTags {
 /// Collects a struct's tagged fields so that they can be written in tag order.
 #[derive(Debug, Default)]
 pub struct Tags {
-    fields: Vec<(u32, Bytes)>,
+    fields: Vec<(u32, Vec<u8>)>,
 }
 
 impl Tags {
@@ -63,9 +66,9 @@ impl Tags {
         tag: u32,
         write: impl FnOnce(&mut Writer) -> Result<(), EncodeError>,
     ) -> Result<(), EncodeError> {
-        let mut w = Writer::new();
+        let mut w = Writer::with_capacity(TYPICAL_FIELD_BYTES);
         write(&mut w)?;
-        self.fields.push((tag, w.into_bytes()));
+        self.fields.push((tag, w.into_vec()));
         Ok(())
     }
 
@@ -74,7 +77,7 @@ impl Tags {
     /// # Errors
     /// A tag occurs twice.
     pub fn finish(mut self, w: &mut Writer, unknown: &UnknownTags) -> Result<(), EncodeError> {
-        self.fields.extend(unknown.iter().map(|(tag, data)| (tag, data.clone())));
+        self.fields.extend(unknown.iter().map(|(tag, data)| (tag, data.to_vec())));
         self.fields.sort_by_key(|(tag, _)| *tag);
         w.unsigned_varint(u32::try_from(self.fields.len()).map_err(|_| too_long(self.fields.len()))?);
 

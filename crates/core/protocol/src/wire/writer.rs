@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 
 use super::EncodeError;
 use crate::ids::Uuid;
@@ -41,17 +41,17 @@ impl Chunk {
 #[derive(Debug, Default)]
 pub struct Writer {
     /// All bytes that are not in `shared`.
-    buffer: BytesMut,
+    buffer: Vec<u8>,
     /// The uncopied chunks, each with its position in `buffer`.
     shared: Vec<(usize, Chunk)>,
 }
 
 macro_rules! numbers {
-    ($($name:ident $put:ident),*) => {
+    ($($name:ident),*) => {
         $(
             /// Writes a big-endian number.
             pub fn $name(&mut self, value: $name) {
-                self.buffer.$put(value);
+                self.raw(&value.to_be_bytes());
             }
         )*
     };
@@ -66,7 +66,7 @@ impl Writer {
 
     /// Creates an empty writer that does not reallocate for its first `capacity_bytes`.
     pub(crate) fn with_capacity(capacity_bytes: usize) -> Self {
-        Self { buffer: BytesMut::with_capacity(capacity_bytes), shared: Vec::new() }
+        Self { buffer: Vec::with_capacity(capacity_bytes), shared: Vec::new() }
     }
 
     /// Creates a writer with space for a length prefix, which [`Self::into_frame`] fills in.
@@ -93,7 +93,7 @@ impl Writer {
     /// Returns the output as chunks.
     #[must_use]
     pub fn into_chunks(self) -> Vec<Chunk> {
-        let mut rest = self.buffer.freeze();
+        let mut rest = Bytes::from(self.buffer);
         let mut chunks = Vec::with_capacity(2 * self.shared.len() + 1);
         let mut consumed = 0;
         for (at, chunk) in self.shared {
@@ -114,18 +114,24 @@ impl Writer {
     /// Returns the output as one buffer. External payloads are omitted: use [`Self::into_chunks`] to keep them.
     #[must_use]
     pub fn into_bytes(self) -> Bytes {
+        self.into_vec().into()
+    }
+
+    /// Like [`Self::into_bytes`], for output that is only copied, and so need not be shareable.
+    #[must_use]
+    pub fn into_vec(self) -> Vec<u8> {
         if self.shared.is_empty() {
-            return self.buffer.freeze();
+            return self.buffer;
         }
 
-        let mut out = BytesMut::with_capacity(self.size_bytes());
+        let mut out = Vec::with_capacity(self.size_bytes());
         for chunk in &self.into_chunks() {
             if let Chunk::Memory(bytes) = chunk {
                 out.extend_from_slice(bytes);
             }
         }
 
-        out.freeze()
+        out
     }
 
     /// Returns the number of bytes written.
@@ -140,7 +146,7 @@ impl Writer {
 
     /// Writes bytes without a length prefix.
     pub fn raw(&mut self, bytes: &[u8]) {
-        self.buffer.put_slice(bytes);
+        self.buffer.extend_from_slice(bytes);
     }
 
     /// Writes bytes without a length prefix, sharing large buffers instead of copying them.
@@ -152,7 +158,7 @@ impl Writer {
         }
     }
 
-    numbers!(i8 put_i8, i16 put_i16, u16 put_u16, i32 put_i32, u32 put_u32, i64 put_i64, f64 put_f64);
+    numbers!(i8, i16, u16, i32, u32, i64, f64);
 
     /// Writes a boolean as 0 or 1.
     pub fn bool(&mut self, value: bool) {
@@ -167,10 +173,10 @@ impl Writer {
     /// Writes an unsigned varint.
     pub fn unsigned_varint(&mut self, mut value: u32) {
         while value >= 0x80 {
-            self.buffer.put_u8(0x80 | u8::try_from(value & 0x7f).unwrap_or(0));
+            self.buffer.push(0x80 | u8::try_from(value & 0x7f).unwrap_or(0));
             value >>= 7;
         }
-        self.buffer.put_u8(u8::try_from(value).unwrap_or(0));
+        self.buffer.push(u8::try_from(value).unwrap_or(0));
     }
 
     fn string_length(&mut self, flexible: bool, size: usize) -> Result<()> {
