@@ -65,6 +65,8 @@ impl LogQueue {
             state.is_owned = false;
             return None;
         }
-        Some(mem::take(&mut state.queue))
+
+        // Allocate for the next job now, because it is added under the core lock.
+        Some(mem::replace(&mut state.queue, VecDeque::with_capacity(1)))
     }
 }
