@@ -9,7 +9,7 @@ use ottla_access::{Owner, Principal};
 use ottla_protocol::memory::Usage;
 
 use crate::interface::event::Caller;
-use crate::interface::input::Request;
+use crate::interface::input::{Origin, Request};
 
 /// The number of clients that a budget tracks. A further client replaces the one that has added the least.
 pub(super) const MAX_CLIENTS: usize = 64;
@@ -27,7 +27,11 @@ pub struct Sender<'a> {
     pub client_id: Option<&'a str>,
 }
 
-impl Sender<'_> {
+impl<'a> Sender<'a> {
+    pub(crate) const fn new(origin: &'a Origin, client_id: Option<&'a str>) -> Self {
+        Self { principal: &origin.principal, address: origin.address, client_id }
+    }
+
     fn owner(self) -> Owner {
         Owner::of(self.principal, self.address)
     }
@@ -39,8 +43,7 @@ impl Sender<'_> {
 
 impl<'a> From<&'a Request> for Sender<'a> {
     fn from(request: &'a Request) -> Self {
-        let origin = &request.origin;
-        Self { principal: &origin.principal, address: origin.address, client_id: request.client_id.as_deref() }
+        Self::new(&request.origin, request.client_id.as_deref())
     }
 }
 

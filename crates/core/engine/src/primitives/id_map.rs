@@ -1,4 +1,4 @@
-//! A hash map for the state of requests and jobs in flight.
+//! A hash map for the replicas, and for the state of requests and jobs in flight.
 
 use core::hash::Hash;
 
@@ -8,7 +8,7 @@ use hashbrown::HashMap;
 /// A map that is faster than an `OrdMap`, but offers no iteration. Iteration order differs between platforms, which
 /// would make the engine nondeterministic.
 ///
-/// The hash function has a fixed seed, so the keys must be ids that this node assigns, not values from a client.
+/// The hash function has a fixed seed, so the keys must be ids that the cluster assigns, not values from a client.
 #[derive(Debug)]
 pub(crate) struct IdMap<K, V>(HashMap<K, V, FixedState>);
 
@@ -27,15 +27,8 @@ impl<K: Eq + Hash, V> IdMap<K, V> {
         self.0.get_mut(id)
     }
 
-    pub(crate) fn get_or_default(&mut self, id: K) -> &mut V
-    where
-        V: Default,
-    {
-        self.0.entry(id).or_default()
-    }
-
-    pub(crate) fn insert(&mut self, id: K, value: V) {
-        self.0.insert(id, value);
+    pub(crate) fn insert(&mut self, id: K, value: V) -> Option<V> {
+        self.0.insert(id, value)
     }
 
     pub(crate) fn remove(&mut self, id: &K) -> Option<V> {

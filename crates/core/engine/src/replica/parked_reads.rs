@@ -1,6 +1,7 @@
 //! Requests that wait for new records. A parked request counts down its missing bytes as its logs advance.
 
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::log::LogId;
@@ -13,7 +14,7 @@ use crate::primitives::id_map::IdMap;
 pub(crate) struct ParkedReads {
     reads: IdMap<RequestId, ParkedRead>,
     /// The requests parked on each log, each with how many more of the log's bytes count towards its missing bytes.
-    by_log: OrdMap<LogId, OrdMap<RequestId, u64>>,
+    by_log: OrdMap<(LogId, RequestId), u64>,
 }
 
 #[derive(Debug)]
@@ -33,14 +34,14 @@ impl ParkedReads {
     pub(crate) fn watch(&mut self, id: RequestId, log: LogId, max_bytes: u64) {
         if let Some(read) = self.reads.get_mut(&id) {
             read.logs.push(log);
-            self.by_log.entry(log).or_default().insert(id, max_bytes);
+            self.by_log.insert((log, id), max_bytes);
         }
     }
 
     /// Credits newly readable bytes to the requests parked on a log. Returns those that miss no more bytes.
     pub(crate) fn on_log_advanced(&mut self, log: LogId, advance: Advance) -> Vec<RequestId> {
         let mut ready = Vec::new();
-        for (id, credit) in self.by_log.get_mut(&log).into_iter().flatten() {
+        for ((_, id), credit) in self.by_log.range_mut(keys_of(log)) {
             let read = self.reads.get_mut(id).expect("`unpark` removes a request from all its logs");
             let gain = advance.of(read.isolation).min(*credit);
             *credit -= gain;
@@ -55,21 +56,20 @@ impl ParkedReads {
     }
 
     pub(crate) fn parked_on(&self, log: LogId) -> Vec<RequestId> {
-        self.by_log.get(&log).into_iter().flat_map(|parked| parked.keys().copied()).collect()
+        self.by_log.range(keys_of(log)).map(|((_, id), _)| *id).collect()
     }
 
     /// Returns whether the request was parked.
     pub(crate) fn unpark(&mut self, id: RequestId) -> bool {
         let Some(read) = self.reads.remove(&id) else { return false };
         for log in read.logs {
-            if let Some(parked) = self.by_log.get_mut(&log) {
-                parked.remove(&id);
-                if parked.is_empty() {
-                    self.by_log.remove(&log);
-                }
-            }
+            self.by_log.remove(&(log, id));
         }
 
         true
     }
+}
+
+const fn keys_of(log: LogId) -> RangeInclusive<(LogId, RequestId)> {
+    (log, RequestId(0))..=(log, RequestId(u64::MAX))
 }

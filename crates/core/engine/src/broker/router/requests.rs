@@ -32,7 +32,7 @@ impl Broker {
         match route {
             Route::Replicas => {
                 let body = ReplicaBody::of(take_body()).expect(SAME_ROUTE);
-                self.serve_from_replicas(&request, body, cx);
+                self.serve_from_replicas(&mut request, body, cx);
             }
             Route::Groups => {
                 let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
@@ -83,7 +83,7 @@ impl Broker {
         self.coordinators.groups.end_run(connection, cx);
     }
 
-    fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {
+    fn serve_from_replicas(&mut self, request: &mut Request, body: ReplicaBody, cx: &mut Context<'_>) {
         let id = request.id;
         match body {
             ReplicaBody::Produce(body) => self.produces.begin(request, body, &mut self.shared.replicas, cx),
@@ -145,7 +145,7 @@ impl Broker {
     }
 
     /// Serves a Fetch from a consumer or follower. A follower's fetch also updates its replication progress.
-    fn fetch(&mut self, request: &Request, body: FetchRequest, cx: &mut Context<'_>) {
+    fn fetch(&mut self, request: &mut Request, body: FetchRequest, cx: &mut Context<'_>) {
         self.propagate_replica_changes();
         if let Some((id, follower)) = self.fetches.begin(request, body, cx) {
             // Without an authorizer, any client can claim any replica id.

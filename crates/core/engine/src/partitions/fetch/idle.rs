@@ -49,6 +49,10 @@ impl Fetches {
     }
 
     fn activate_where(&mut self, log: LogId, needs_visit: impl Fn(&FetchRequester, &CachedPartition) -> bool) {
+        if !self.sessions.has_idle_partitions() {
+            return;
+        }
+
         for (id, max_bytes) in self.sessions.activate_where(log, needs_visit) {
             self.parked.watch(id, log, max_bytes.into());
         }

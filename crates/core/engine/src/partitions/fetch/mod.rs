@@ -94,7 +94,7 @@ impl Fetches {
     /// sent it, or `None` if the request was rejected with a fetch session error.
     pub(crate) fn begin(
         &mut self,
-        request: &Request,
+        request: &mut Request,
         mut body: FetchRequest,
         cx: &mut Context<'_>,
     ) -> Option<(RequestId, Option<NodeId>)> {
@@ -119,7 +119,7 @@ impl Fetches {
         let follower = requester.follower.map(|it| it.node);
         let mut fetch = Fetch {
             requester,
-            reader: Reader { client_id: request.client_id.clone(), peer: request.origin.peer.clone() },
+            reader: Reader { client_id: request.client_id.take(), peer: request.origin.peer.clone() },
             min_bytes,
             max_bytes,
             arrived: cx.now.mono,
@@ -145,7 +145,9 @@ impl Fetches {
     fn try_complete(&mut self, id: RequestId, is_final: bool, replicas: &Replicas, cx: &mut Context<'_>) {
         let fetch = self.pending.get_mut(&id).expect("a request is pending until it is finished");
         let has_backlog = self.sessions.session_of(fetch.session).is_some_and(|session| {
-            fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
+            if session.has_activated() {
+                fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
+            }
             session.has_backlog
         });
 

@@ -185,7 +185,8 @@ impl Session {
         for (key, visit) in visited {
             // A full request may list a partition twice.
             let Some(cached) = self.partitions.get_mut(&key).filter(|cached| cached.idle.is_none()) else { continue };
-            if visit == Visit::Served || self.has_backlog {
+            let is_last = cached.rank == self.next_rank;
+            if !is_last && (visit == Visit::Served || self.has_backlog) {
                 self.active.remove(&cached.rank);
                 self.next_rank += 1;
                 cached.rank = self.next_rank;

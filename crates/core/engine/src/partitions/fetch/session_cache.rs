@@ -276,6 +276,10 @@ impl SessionCache {
         activated
     }
 
+    pub(super) const fn has_idle_partitions(&self) -> bool {
+        !self.idle.partitions.is_empty()
+    }
+
     pub(super) fn pop_idle_fetch(&mut self) -> Option<IdleFetch> {
         self.idle.fetches.pop()
     }

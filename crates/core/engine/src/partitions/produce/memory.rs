@@ -35,7 +35,7 @@ impl PendingProduce {
                 continue;
             }
 
-            let sender = Sender::from(&self.caller);
+            let sender = Sender::new(&self.origin, self.client_id.as_deref());
             if batch.summary.is_transactional {
                 // The transaction's marker would add the producer anyway. The coordinator rejects the client's next
                 // transactional id instead.

@@ -22,7 +22,6 @@ mod transactions;
 mod validate;
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -36,8 +35,7 @@ use ottla_protocol::records::{CheckedBatch, ValidationError};
 use crate::context::{Context, Timer};
 use crate::coordinators::verifier::{Verdicts, Verifier};
 use crate::interface::effect::Effect;
-use crate::interface::event::Caller;
-use crate::interface::input::{ConnectionId, Request, RequestId};
+use crate::interface::input::{ConnectionId, Origin, Request, RequestId};
 use crate::metadata::Viewer;
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
@@ -45,6 +43,8 @@ use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, Transactio
 
 use established::EstablishedProducers;
 use validate::Admission;
+
+const APPENDED_BEFORE_END: &str = "a request does not end before it is appended";
 
 type Checked = Vec<Result<CheckedBatch, ValidationError>>;
 
@@ -76,9 +76,12 @@ struct Slot {
 #[derive(Debug)]
 struct PendingProduce {
     id: RequestId,
-    caller: Caller,
-    connection: ConnectionId,
-    listener: Arc<str>,
+    origin: Arc<Origin>,
+    client_id: Option<String>,
+    /// Whether an earlier request of the connection has yet to be appended.
+    has_predecessor: bool,
+    /// The connection's next request, if it has arrived before this one was appended.
+    successor: Option<RequestId>,
     version: i16,
     acks: Acks,
     timeout_ms: i32,
@@ -101,9 +104,8 @@ struct PendingProduce {
 pub(crate) struct Produces {
     /// The requests are boxed because they are large and the map moves its values on insertion and removal.
     pending: IdMap<RequestId, Box<PendingProduce>>,
-    by_ticket: IdMap<Ticket, RequestId>,
-    /// The requests of each connection that are not appended yet, oldest first.
-    order: IdMap<ConnectionId, VecDeque<RequestId>>,
+    /// The latest request of each connection, until it is appended.
+    latest: IdMap<ConnectionId, RequestId>,
     established: EstablishedProducers,
 }
 
@@ -111,7 +113,7 @@ impl Produces {
     /// Starts a request by submitting its batches for validation.
     pub(crate) fn begin(
         &mut self,
-        request: &Request,
+        request: &mut Request,
         body: ProduceRequest,
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
@@ -127,11 +129,15 @@ impl Produces {
             return self.append_restored(Admission { pending, jobs }, report, replicas, cx);
         }
 
-        let ticket = cx.tickets.next();
-        cx.effects.push(Effect::CheckRecords(ticket, jobs));
-        self.by_ticket.insert(ticket, request.id);
-        self.order.get_or_default(request.origin.connection).push_back(request.id);
-        self.pending.insert(request.id, Box::new(pending));
+        pending.client_id = request.client_id.take();
+        if let Some(predecessor) = self.latest.insert(request.origin.connection, request.id) {
+            self.unappended(predecessor).successor = Some(request.id);
+            pending.has_predecessor = true;
+        }
+        self.pending.insert(request.id, pending);
+
+        // A request has one validation at a time, so its id serves as the ticket.
+        cx.effects.push(Effect::CheckRecords(Ticket(request.id.0), jobs));
     }
 
     /// Stores a request's validation results, then appends the connection's validated requests in order.
@@ -143,11 +149,13 @@ impl Produces {
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
-        let Some(id) = self.by_ticket.remove(&ticket) else { return };
-        let pending = self.pending.get_mut(&id).expect("a request does not end before it is appended");
+        let id = RequestId(ticket.0);
+        let pending = self.unappended(id);
         pending.stage = Stage::Checked(results);
-        let connection = pending.connection;
-        self.append_in_order(connection, replicas, verifier, cx);
+
+        if !pending.has_predecessor {
+            self.append_in_order(Some(id), replicas, verifier, cx);
+        }
     }
 
     /// Appends a request whose verification has finished, and then the connection's later requests.
@@ -159,28 +167,29 @@ impl Produces {
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
-        let pending = self.pending.get_mut(&id).expect("a request does not end before it is appended");
+        let pending = self.unappended(id);
         let Stage::Verifying(results) = core::mem::replace(&mut pending.stage, Stage::Checking) else {
             unreachable!("a request stays in the Verifying stage until its verdicts arrive")
         };
         pending.apply_verdicts(verdicts, replicas, cx);
 
-        let connection = pending.connection;
-        self.append(id, results, replicas, cx);
-        self.append_in_order(connection, replicas, verifier, cx);
+        let successor = self.append(id, results, replicas, cx);
+        self.append_in_order(successor, replicas, verifier, cx);
     }
 
-    /// Appends a connection's requests, oldest first. Stops at the first request that is waiting for validation or
-    /// verification.
+    /// Appends a connection's requests, starting with `oldest`. Stops at the first request that is waiting for
+    /// validation or verification.
     fn append_in_order(
         &mut self,
-        connection: ConnectionId,
+        mut oldest: Option<RequestId>,
         replicas: &mut Replicas,
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
-        while let Some(id) = self.order.get(&connection).and_then(VecDeque::front).copied() {
-            let pending = self.pending.get_mut(&id).expect("a request leaves `order` before it can end");
+        while let Some(id) = oldest {
+            let pending = self.pending.get_mut(&id).expect(APPENDED_BEFORE_END);
+            pending.has_predecessor = false;
+
             let Stage::Checked(results) = &mut pending.stage else { return };
             let results = core::mem::take(results);
             pending.admit_producers(&results, &mut self.established, replicas, cx);
@@ -190,18 +199,22 @@ impl Produces {
                 return verifier.submit(verification);
             }
 
-            self.append(id, results, replicas, cx);
+            oldest = self.append(id, results, replicas, cx);
         }
     }
 
-    /// Appends the batches of a connection's oldest request.
-    fn append(&mut self, id: RequestId, results: Checked, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        let pending = self.pending.get_mut(&id).expect("the caller has looked the request up");
-        if let Some(queue) = self.order.get_mut(&pending.connection) {
-            queue.pop_front();
-            if queue.is_empty() {
-                self.order.remove(&pending.connection);
-            }
+    /// Appends the batches of a connection's oldest request. Returns the request's successor.
+    fn append(
+        &mut self,
+        id: RequestId,
+        results: Checked,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) -> Option<RequestId> {
+        let pending = self.pending.get_mut(&id).expect(APPENDED_BEFORE_END);
+        let successor = pending.successor;
+        if successor.is_none() {
+            self.latest.remove(&pending.origin.connection);
         }
 
         let deadline = (pending.acks == Acks::All).then(|| cx.now.mono.plus_ms(i64::from(pending.timeout_ms)));
@@ -226,6 +239,12 @@ impl Produces {
         } else {
             self.complete(done, replicas, cx);
         }
+
+        successor
+    }
+
+    fn unappended(&mut self, id: RequestId) -> &mut PendingProduce {
+        self.pending.get_mut(&id).expect(APPENDED_BEFORE_END)
     }
 
     /// Applies append completions, and responds to each request whose partitions all have a result.

@@ -42,7 +42,7 @@ impl PendingProduce {
 
     /// Fails one partition with `code`, unless it already has a result.
     pub(super) fn reject(&mut self, slot: usize, code: ErrorCode, cx: &mut Context<'_>) {
-        let listener = self.listener.clone();
+        let listener = self.origin.listener.clone();
         let version = self.version;
         let Some((log, response)) = self.close(slot) else { return };
         response.error_code = code.code();

@@ -3,7 +3,6 @@
 //! Their batches were validated when they were first produced, and need not meet the topic's current rules. They carry
 //! their offsets, so they need not wait for the connection's earlier requests either.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_protocol::extension::mirror::MirrorReport;
@@ -54,7 +53,7 @@ impl Produces {
         let deadline = cx.now.mono.plus_ms(i64::from(pending.timeout_ms));
         pending.stage = Stage::Appending { deadline: Some(deadline) };
         cx.timers.set(deadline, Timer::Produce(pending.id));
-        self.pending.insert(pending.id, Box::new(pending));
+        self.pending.insert(pending.id, pending);
         self.complete(done, replicas, cx);
     }
 }

@@ -11,7 +11,7 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use ottla_protocol::messages::{ApiKey, ProduceRequest, ProduceResponse};
+use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
 use ottla_protocol::records::{REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
@@ -19,7 +19,6 @@ use super::{PendingProduce, Slot, Stage};
 use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::CheckJob;
-use crate::interface::event::Caller;
 use crate::interface::input::{ConnectionId, Request};
 use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal, locate_for};
 use crate::replica::{Acks, Replicas, TransactionCheck};
@@ -29,18 +28,19 @@ const ADMIN_CLIENT_ID: &str = "__admin_client";
 
 /// A request in which each partition is either rejected or has a validation job.
 pub(super) struct Admission {
-    pub(super) pending: PendingProduce,
+    pub(super) pending: Box<PendingProduce>,
     pub(super) jobs: Vec<CheckJob>,
 }
 
 pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas, cx: &mut Context<'_>) -> Admission {
     let acks = Acks::from_wire(body.acks);
     let partition_count = body.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
-    let mut pending = PendingProduce {
+    let mut pending = Box::new(PendingProduce {
         id: request.id,
-        caller: Caller { api: ApiKey::Produce, ..Caller::from_request(request) },
-        connection: request.origin.connection,
-        listener: request.origin.listener.clone(),
+        origin: request.origin.clone(),
+        client_id: None,
+        has_predecessor: false,
+        successor: None,
         version: request.version,
         // Treat an invalid `acks` value as `acks=1`, so that the client receives the error response.
         acks: acks.unwrap_or(Acks::Leader),
@@ -54,7 +54,7 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         has_failed: false,
         response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
         stage: Stage::Checking,
-    };
+    });
 
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
     let jobs = Vec::with_capacity(partition_count);

@@ -178,24 +178,22 @@ impl AckQueue {
     fn wait(&mut self, end: Offset, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
         // A new waiter usually belongs at the back of the queue. Only the waiter for a duplicate batch arrives out of
         // order.
-        let is_last = self.waiting.back().is_none_or(|last| last.end <= end);
-        let index = if is_last { self.waiting.len() } else { self.count_up_to(end) };
-        self.waiting.insert(index, Held { end, waiter, outcome });
+        let held = Held { end, waiter, outcome };
+        if self.waiting.back().is_none_or(|last| last.end <= end) {
+            self.waiting.push_back(held);
+        } else {
+            self.waiting.insert(self.count_up_to(end), held);
+        }
     }
 
     /// Completes all waiters whose end offset is at or below `reached`.
     fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
-        if self.waiting.front().is_none_or(|first| first.end > reached) {
-            return;
-        }
+        while let Some(held) = self.waiting.pop_front_if(|held| held.end <= reached) {
+            done.extend([Completion { waiter: held.waiter, outcome: held.outcome.map_err(Into::into) }]);
 
-        let completed = self.waiting.drain(..self.count_up_to(reached));
-        done.extend(
-            completed.map(|held| Completion { waiter: held.waiter, outcome: held.outcome.map_err(Into::into) }),
-        );
-
-        if self.waiting.is_empty() {
-            self.waiting.shrink_to(RETAINED_CAPACITY);
+            if self.waiting.is_empty() {
+                self.waiting.shrink_to(RETAINED_CAPACITY);
+            }
         }
     }
 

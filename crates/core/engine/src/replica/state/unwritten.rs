@@ -8,6 +8,7 @@
 use core::ops::Range;
 
 use ottla_collections::OrdMap;
+use ottla_collections::entry::Entry;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::records::{BatchSummary, EndTxn};
@@ -65,8 +66,10 @@ impl Unwritten {
 
     /// Handles a written append. Drops the producer's entry if this was its last append in flight.
     pub(super) fn written(&mut self, id: ProducerId, end: Offset) {
-        if self.producers.get(&id).is_some_and(|assigned| assigned.end <= end) {
-            self.producers.remove(&id);
+        if let Entry::Occupied(assigned) = self.producers.entry(id)
+            && assigned.get().end <= end
+        {
+            assigned.remove();
         }
     }
 

@@ -17,7 +17,7 @@ use crate::replica::MarkerSlot;
 /// The request or group that is waiting for the result of a write.
 #[derive(Debug)]
 pub(crate) enum Completion {
-    OffsetCommit(RequestId, Box<OffsetCommitResponse>),
+    OffsetCommit(RequestId, OffsetCommitResponse),
     /// A TxnOffsetCommit request with its version, and the response in the form of OffsetCommit.
     TxnOffsetCommit(RequestId, i16, Box<OffsetCommitResponse>),
     Marker(MarkerSlot),

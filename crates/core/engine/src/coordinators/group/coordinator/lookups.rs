@@ -111,15 +111,21 @@ impl Lookups {
         // Without a successor, the commit may come from the same consumer after a reconnection, or from a tool.
         let is_still_consumed = |name: &str| consumed.is_empty() || consumed.contains(name);
 
+        let mut is_carried = added.is_empty();
         let mut added = added.iter();
         for record in records {
             let GroupRecord::OffsetCommit(key, Some(value)) = record else { continue };
             let stored = stored_names(offsets, &key.topic, PartitionId::new(key.partition));
+            if stored.is_none() && is_carried {
+                continue;
+            }
+
             let kept = stored.into_iter().flat_map(TopicNames::iter);
             let kept = kept.filter(|name| is_still_consumed(name) && !has_offset(offsets, name));
 
             // The first record takes all of the added names.
             TopicNames::new(kept.chain(added.by_ref())).write(value);
+            is_carried = true;
         }
     }
 

@@ -105,7 +105,7 @@ impl Groups<'_> {
             self.check_losses(body, &records, Cause::Request(request.id), cx)?;
             self.add_uncommitted_topics(Committer::Consumer(&request.origin), &body.group_id, &mut records);
             self.admit_offsets(&body.group_id, &records, request, cx)?;
-            let completion = Completion::OffsetCommit(request.id, Box::new(response));
+            let completion = Completion::OffsetCommit(request.id, response);
             self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
         }
 

@@ -137,7 +137,7 @@ impl Groups<'_> {
                 if let Err(code) = result {
                     offsets::fail_admitted(&mut response, code);
                 }
-                cx.respond(request, (*response).into());
+                cx.respond(request, response.into());
             }
             Completion::TxnOffsetCommit(request, version, mut response) => {
                 if let Err(code) = result {

@@ -3,7 +3,7 @@
 //! The group checks whether the sender may commit at all. This module validates each partition independently, so an
 //! error in one does not affect the others.
 
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -49,7 +49,8 @@ pub fn admit(
                 return Err(ErrorCode::OffsetMetadataTooLarge);
             }
 
-            let topic = image.topics.by_id(located.topic_id).map_or_else(String::new, |topic| topic.name.to_string());
+            let topic =
+                image.topics.by_id(located.topic_id).map_or_else(String::new, |topic| String::from(&*topic.name));
             let key = OffsetCommitKey {
                 group: request.group_id.clone(),
                 topic,
