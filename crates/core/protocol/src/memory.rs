@@ -144,6 +144,14 @@ impl PoolLimits {
         self.state_bytes.unwrap_or(self.memory_bytes / 2)
     }
 
+    /// Returns the lowest limit that can apply to replicated state, which must also fit the smallest broker's pool.
+    #[must_use]
+    #[inline]
+    pub fn replicated_bytes(self) -> u64 {
+        let memory_bytes = self.smallest_broker_bytes.map_or(self.memory_bytes, |bytes| bytes.min(self.memory_bytes));
+        self.with_memory(memory_bytes).pool_bytes()
+    }
+
     /// Returns the limit of fetch sessions, of share sessions or of connections, which are not part of the pool.
     #[must_use]
     pub fn separate_bytes(self, kind: StateKind) -> u64 {
@@ -174,6 +182,7 @@ pub struct MemoryPool {
 impl MemoryPool {
     /// Returns the current limits.
     #[must_use]
+    #[inline]
     pub fn limits(&self) -> PoolLimits {
         *self.limits.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -190,6 +199,7 @@ impl MemoryPool {
     }
 
     /// Records the memory of one kind.
+    #[inline]
     pub fn set(&self, kind: StateKind, bytes: u64) {
         self.counter(kind).store(bytes, Ordering::Relaxed);
     }
@@ -240,6 +250,7 @@ impl MemoryPool {
         if in_scope.is_tighter_than(in_pool) { in_scope } else { in_pool }
     }
 
+    #[inline]
     fn counter(&self, kind: StateKind) -> &AtomicU64 {
         self.used_bytes.get(kind as usize).expect("there is a counter for each kind")
     }

@@ -34,9 +34,9 @@ pub(super) struct IsrProposals {
 }
 
 impl IsrProposals {
-    pub(super) fn on_replica_changed(&mut self, log: LogId, replicas: &Replicas) {
-        if !self.unchecked.contains(&log) && replicas.get(log).is_some_and(Replica::needs_isr_check) {
-            self.unchecked.insert(log);
+    pub(super) fn on_replica_changed(&mut self, replica: &Replica) {
+        if replica.needs_isr_check() {
+            self.unchecked.insert(replica.log);
         }
     }
 

@@ -75,6 +75,11 @@ impl Retention {
         let used_bytes = replicas.producer_bytes();
         self.lowest_producer_bytes = self.lowest_producer_bytes.min(used_bytes);
 
+        // This runs in every step, and the limits are far cheaper to read than the usage.
+        if used_bytes <= self.lowest_producer_bytes + cx.budgets.pool.limits().replicated_bytes() / 16 {
+            return;
+        }
+
         let usage = producer_usage(replicas, cx);
         if !usage.is_low()
             && used_bytes > self.lowest_producer_bytes + usage.max_bytes / 16

@@ -92,6 +92,11 @@ impl Persister {
         self.calls.remove_where(|pending| pending.requester == requester);
     }
 
+    /// Returns whether [`Self::poll`] or [`Self::take_need_for_topic`] has anything to do.
+    pub(crate) fn has_queued_work(&self) -> bool {
+        !self.finished.is_empty() || !self.submitted.is_empty() || self.calls.has_unsent() || self.needs_topic
+    }
+
     /// Returns the next operation that has ended, if any. If none has, sends the queued operations first.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<StateOutcome> {
         if self.finished.is_empty() && (!self.submitted.is_empty() || self.calls.has_unsent()) {

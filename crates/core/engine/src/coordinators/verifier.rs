@@ -101,6 +101,11 @@ impl Verifier {
         }
     }
 
+    /// Returns whether [`Self::poll`] has anything to do.
+    pub(crate) fn has_queued_work(&self) -> bool {
+        !self.finished.is_empty() || self.calls.has_unsent()
+    }
+
     /// Returns the next finished verification, if any. If none has finished, sends the queued verifications first.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<(WriteRequest, Verdicts)> {
         if self.finished.is_empty() && self.calls.has_unsent() {

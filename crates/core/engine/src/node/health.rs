@@ -80,14 +80,17 @@ impl Node {
         self.broker.state_bytes().into_iter().map(|(kind, _)| self.budgets.report(kind)).chain(metadata)
     }
 
-    /// Records the engine's state in the memory pool.
-    pub(super) fn record_memory(&self) {
+    /// Records the size of the metadata in the memory pool.
+    pub(super) fn record_metadata_memory(&self) {
         let pool = &self.budgets.pool;
         pool.set(StateKind::Partitions, PartitionFootprint::of(self.config.node_id, self.image()).bytes());
         pool.set(StateKind::Configs, config_bytes(self.image()));
+    }
 
+    /// Records the broker's state in the memory pool.
+    pub(super) fn record_broker_memory(&self) {
         for (kind, bytes) in self.broker.state_bytes() {
-            pool.set(kind, bytes);
+            self.budgets.pool.set(kind, bytes);
         }
     }
 

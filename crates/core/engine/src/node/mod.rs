@@ -142,6 +142,8 @@ struct Io<'a> {
     observer: &'a mut dyn Observer,
     /// The cause to attach to emitted events.
     cause: event::Cause,
+    /// Whether the step has involved the quorum, the metadata or the controller. Most steps concern only the broker.
+    has_routed: bool,
 }
 
 impl Node {
@@ -206,7 +208,7 @@ impl Node {
             return close_late_requests(inputs, effects);
         }
 
-        let mut io = Io { now, effects, observer, cause: event::Cause::Node };
+        let mut io = Io { now, effects, observer, cause: event::Cause::Node, has_routed: false };
         for input in inputs {
             if let Err(Fatal(message)) = self.handle_and_route(input, &mut io) {
                 self.state = RunState::Stopped;
@@ -238,11 +240,19 @@ impl Node {
             self.route_between_roles(io)?;
         }
 
-        self.raft.flush(io.effects);
-        let metadata_jobs = self.raft.disk_progress();
+        let mut metadata_jobs = None;
+        if io.has_routed {
+            self.raft.flush(io.effects);
+            metadata_jobs = self.raft.disk_progress();
+        }
+
         let (broker, mut cx) = self.broker(io);
         broker.finish_step(metadata_jobs, &mut cx);
-        self.record_memory();
+
+        self.record_broker_memory();
+        if io.has_routed {
+            self.record_metadata_memory();
+        }
         self.stop_when_idle(io)
     }
 
@@ -338,7 +348,8 @@ impl Node {
     #[must_use]
     pub fn next_deadline(&self) -> Option<Mono> {
         debug_assert!(self.state == RunState::Stopped || self.quorum_deadline == self.find_quorum_deadline());
-        [self.timers.next(), self.broker.next_deadline(), self.quorum_deadline].into_iter().flatten().min()
+        let of_broker = Mono::earliest(self.timers.next(), self.broker.next_deadline());
+        Mono::earliest(of_broker, self.quorum_deadline)
     }
 
     /// Returns the committed cluster metadata.

@@ -50,6 +50,7 @@ impl Node {
 
     /// Passes events and requests between the roles until none are left.
     pub(super) fn route_between_roles(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
+        io.has_routed = true;
         for log_dir in self.broker.take_failed_log_dirs() {
             self.raft.on_log_dir_failed(log_dir);
         }

@@ -32,6 +32,14 @@ impl Mono {
     pub const fn plus_ms(self, ms: i64) -> Self {
         if ms <= 0 { self } else { Self(self.0.saturating_add(ms.unsigned_abs().saturating_mul(1000))) }
     }
+
+    /// Returns the earlier of two optional deadlines.
+    pub(crate) fn earliest(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        match (one, other) {
+            (Some(one), Some(other)) => Some(one.min(other)),
+            (None, deadline) | (deadline, None) => deadline,
+        }
+    }
 }
 
 impl fmt::Display for Mono {

@@ -4,12 +4,13 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
-use ottla_collections::OrdMap;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
 use super::{IdleFetch, Replica};
+use crate::primitives::id_map::IdMap;
 
 /// The memory of one producer in one replica, in bytes. It lies between that of a producer with one batch and that of
 /// a producer with five.
@@ -21,8 +22,10 @@ pub(crate) const PRODUCER_BYTES: u64 = 320;
 /// replica as changed, so no modification is missed.
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
-    /// A `Replica` is large, so it is boxed to avoid wasting memory on the unused slots in the map's nodes.
-    map: OrdMap<LogId, Box<Replica>>,
+    /// A `Replica` is large, so it is boxed to avoid wasting memory on the unused slots in the map.
+    map: IdMap<LogId, Box<Replica>>,
+    /// The keys of `map`, for iteration.
+    logs: OrdSet<LogId>,
     changed: Vec<LogId>,
     /// The sum of the replicas' `counted_producers`.
     producer_count: usize,
@@ -31,6 +34,7 @@ pub(crate) struct Replicas {
 impl Replicas {
     pub(crate) fn insert(&mut self, replica: Replica) {
         self.changed.push(replica.log);
+        self.logs.insert(replica.log);
         self.producer_count += replica.counted_producers;
         if let Some(replaced) = self.map.insert(replica.log, Box::new(replica)) {
             self.producer_count -= replaced.counted_producers;
@@ -39,6 +43,7 @@ impl Replicas {
 
     pub(crate) fn remove(&mut self, log: LogId) -> Option<Replica> {
         self.changed.push(log);
+        self.logs.remove(&log);
         let replica = self.map.remove(&log)?;
         self.producer_count -= replica.counted_producers;
         Some(*replica)
@@ -56,25 +61,30 @@ impl Replicas {
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Replica> {
-        self.map.values().map(Box::as_ref)
+        self.iter_after(None)
     }
 
     /// Iterates over the replicas whose log id follows `after`, or over all replicas if it is `None`.
     pub(crate) fn iter_after(&self, after: Option<LogId>) -> impl Iterator<Item = &Replica> {
         let start = after.map_or(Bound::Unbounded, Bound::Excluded);
-        self.map.range((start, Bound::Unbounded)).map(|(_, replica)| replica.as_ref())
+        self.logs.range((start, Bound::Unbounded)).map(|log| self.get(*log).expect("`logs` has the keys of `map`"))
     }
 
     /// Removes and returns a log whose replica may have changed, and counts its producers again. The same log may be
     /// returned several times.
+    #[inline]
     pub(crate) fn pop_changed(&mut self) -> Option<LogId> {
         let log = self.changed.pop()?;
+        self.count_producers(log);
+        Some(log)
+    }
+
+    fn count_producers(&mut self, log: LogId) {
         if let Some(replica) = self.map.get_mut(&log) {
             self.producer_count -= replica.counted_producers;
             replica.counted_producers = replica.producer_count();
             self.producer_count += replica.counted_producers;
         }
-        Some(log)
     }
 
     /// Returns the memory of the producers in all replicas. Followers count too, so a failover adds nothing.
@@ -93,7 +103,7 @@ impl Replicas {
     /// Returns the hosted logs of one topic.
     pub(crate) fn logs_for_topic(&self, topic_id: TopicId) -> Vec<LogId> {
         let first = LogId { topic_id, partition: PartitionId::new(0) };
-        self.map.range(first..).map(|(log, _)| *log).take_while(|log| log.topic_id == topic_id).collect()
+        self.logs.range(first..).copied().take_while(|log| log.topic_id == topic_id).collect()
     }
 
     /// Returns the local replica if it can serve reads, as either leader or follower.

@@ -109,6 +109,10 @@ impl Coordinators {
         self.awaiting_producer_id.retain(|waiting| *waiting != request);
     }
 
+    pub(super) fn has_queued_work(&self) -> bool {
+        each!(self, |it| it.has_queued_work()) != [false; _]
+    }
+
     /// Sends the queued markers and appends the queued records, starting with the transaction coordinator's.
     pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
         self.transactions.reclaim_ids(cx);
@@ -175,7 +179,7 @@ impl Coordinators {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        each!(self, |it| it.next_deadline()).into_iter().flatten().min()
+        each!(self, |it| it.next_deadline()).into_iter().fold(None, Mono::earliest)
     }
 
     pub(super) fn tick(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {

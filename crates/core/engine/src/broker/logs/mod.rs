@@ -194,8 +194,7 @@ impl Logs {
     }
 
     /// Keeps the sets of replicas current. Must be called when a replica may have changed.
-    pub(super) fn on_replica_changed(&mut self, log: LogId, replicas: &Replicas) {
-        let replica = replicas.get(log);
+    pub(super) fn on_replica_changed(&mut self, log: LogId, replica: Option<&Replica>) {
         if replica.is_some_and(|replica| replica.offline_reason().is_some()) {
             self.offline.insert(log);
         } else {

@@ -211,6 +211,11 @@ impl Remote {
         &mut self.backups.deleted
     }
 
+    /// Returns whether the node has a store, or keeps deleted logs from a time when it had one.
+    pub(super) fn may_have_work(&self) -> bool {
+        self.is_enabled() || !self.backups.deleted.is_empty()
+    }
+
     /// Deletes the kept logs if backups have been turned off, or if they fail while the space is needed.
     pub(super) fn check_deleted_logs(&mut self, log_dirs: &LogDirs, cx: &mut Context<'_>) {
         if cfg!(target_family = "wasm") || self.backups.deleted.is_empty() {

@@ -171,7 +171,7 @@ impl Broker {
         if let Some(mut replica) = self.shared.replicas.remove(log) {
             let mut done = Vec::new();
             replica.fail_waiting(cx.image.deleted_replica_error(log), &mut done);
-            self.complete(done, cx);
+            self.complete(&mut done, cx);
         }
 
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);

@@ -56,7 +56,7 @@ use crate::partitions::share::Shares;
 use crate::primitives::disk_progress::DiskProgress;
 use crate::primitives::log_limiter::{LogLimit, LogLimiter};
 use crate::primitives::time::Mono;
-use crate::replica::Replica;
+use crate::replica::{Completion, Replica};
 
 /// A warning about a topic is repeated every ten minutes, for about 100 topics. Clients choose the names.
 const WARNING_LIMIT: LogLimit = LogLimit { repeat_ms: 600_000, lines_per_second: 100.0 / 600.0, burst_seconds: 600.0 };
@@ -80,6 +80,8 @@ pub(crate) struct Broker {
     coordinators: Coordinators,
     verifier: Verifier,
     persister: Persister,
+    /// An empty buffer for the appends that an update of a replica completes.
+    completions: Vec<Completion>,
     // Replication.
     fetchers: Fetchers,
     isr: IsrProposals,
@@ -120,6 +122,7 @@ impl Broker {
             coordinators: Coordinators::new(seed),
             verifier: Verifier::default(),
             persister: Persister::default(),
+            completions: Vec::new(),
             fetchers: Fetchers::default(),
             isr: IsrProposals::default(),
             stalls: Stalls::default(),
@@ -157,7 +160,7 @@ impl Broker {
     /// Returns when a coordinator or a share-partition next needs [`Self::tick`]. All other broker deadlines are in
     /// the node's timers.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.coordinators.next_deadline().into_iter().chain(self.shares.next_deadline()).min()
+        Mono::earliest(self.coordinators.next_deadline(), self.shares.next_deadline())
     }
 
     /// Returns the log directories that have failed since the last call.
@@ -245,6 +248,26 @@ impl Broker {
     /// records. Requests that this node sends to itself can queue more work, so the caller repeats this call until no
     /// work is left.
     pub(crate) fn flush_coordinators(&mut self, cx: &mut Context<'_>) {
+        if self.has_queued_work() {
+            self.do_queued_work(cx);
+        } else if cfg!(debug_assertions) {
+            let effect_count = cx.effects.len();
+            self.do_queued_work(cx);
+            assert_eq!(cx.effects.len(), effect_count, "`has_queued_work` has missed a queue");
+        }
+    }
+
+    /// Returns whether [`Self::do_queued_work`] may have anything to do. After most steps it has not.
+    fn has_queued_work(&self) -> bool {
+        self.coordinators.has_queued_work()
+            || self.verifier.has_queued_work()
+            || self.persister.has_queued_work()
+            || self.shares.has_queued_work()
+            || self.remote.may_have_work()
+    }
+
+    #[inline(never)]
+    fn do_queued_work(&mut self, cx: &mut Context<'_>) {
         let replicas = &mut self.shared.replicas;
         let coordinators = &mut self.coordinators;
         while let Some((requester, verdicts)) = self.verifier.poll(cx) {
@@ -286,7 +309,7 @@ impl Broker {
     }
 
     /// Sends the next request of every fetcher that is ready, and starts the checks that the step calls for.
-    /// `metadata_jobs` is the state of the metadata log's disk jobs.
+    /// `metadata_jobs` is the state of the metadata log's disk jobs, if it may have changed.
     pub(crate) fn finish_step(&mut self, metadata_jobs: Option<[DiskProgress; 2]>, cx: &mut Context<'_>) {
         if self.log_dirs.take_has_filled() && !self.is_stopping() {
             self.retention.start_early(&mut self.shared.replicas, &self.log_dirs, cx);
@@ -302,7 +325,7 @@ impl Broker {
             self.stalls.on_metadata_progress(jobs);
         }
 
-        let has_reads = self.fetches.has_reads_in_flight() || self.coordinators.logs_being_read().next().is_some();
+        let has_reads = || self.fetches.has_reads_in_flight() || self.coordinators.logs_being_read().next().is_some();
         self.stalls.schedule(has_reads, cx);
     }
 

@@ -129,7 +129,7 @@ impl Broker {
         } else {
             let mut done = Vec::new();
             replica.append(marker, Acks::All, Waiter::Marker(slot), cx.now, &mut done, cx.effects);
-            self.complete(done, cx);
+            self.complete(&mut done, cx);
         }
 
         Ok(())

@@ -9,6 +9,7 @@ use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use super::Broker;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
+use crate::metadata::is_internal;
 use crate::partitions::fetch::{Fetches, View};
 use crate::replica::{Advance, Completion, Replica, Replicas, Waiter};
 
@@ -19,19 +20,21 @@ struct Update {
     error: Option<StorageError>,
     went_offline: bool,
     has_loss_to_report: bool,
+    /// Whether records have been committed that a coordinator may be waiting to load.
+    may_continue_loading: bool,
 }
 
 impl Update {
     /// Runs `action`. Returns `None` if the log has been deleted, in which case its waiters have already been failed.
     fn apply(
-        replicas: &mut Replicas,
+        broker: &mut Broker,
         log: LogId,
         cx: &mut Context<'_>,
         action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
     ) -> Option<Self> {
-        let replica = replicas.get_mut(log)?;
+        let replica = broker.shared.replicas.get_mut(log)?;
         let was_online = replica.is_online();
-        let mut done = Vec::new();
+        let mut done = core::mem::take(&mut broker.completions);
         let (advance, error) = action(replica, &mut done, cx);
         replica.save_log_start(cx.effects);
 
@@ -40,7 +43,9 @@ impl Update {
         }
 
         let went_offline = was_online && !replica.is_online();
-        Some(Self { done, advance, error, went_offline, has_loss_to_report: replica.has_loss_to_report() })
+        let has_loss_to_report = replica.has_loss_to_report();
+        let may_continue_loading = advance.visible_bytes > 0 && is_internal(&replica.name.topic);
+        Some(Self { done, advance, error, went_offline, has_loss_to_report, may_continue_loading })
     }
 }
 
@@ -52,7 +57,7 @@ impl Broker {
         cx: &mut Context<'_>,
         action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
     ) {
-        if let Some(update) = Update::apply(&mut self.shared.replicas, log, cx, action) {
+        if let Some(update) = Update::apply(self, log, cx, action) {
             self.propagate_update(log, update, cx);
         }
     }
@@ -64,9 +69,7 @@ impl Broker {
         cx: &mut Context<'_>,
         action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> Advance,
     ) {
-        if let Some(update) =
-            Update::apply(&mut self.shared.replicas, log, cx, |it, done, cx| (action(it, done, cx), None))
-        {
+        if let Some(update) = Update::apply(self, log, cx, |it, done, cx| (action(it, done, cx), None)) {
             self.propagate_metadata_changes(cx);
             self.propagate_update(log, update, cx);
         }
@@ -79,8 +82,10 @@ impl Broker {
     }
 
     fn propagate_update(&mut self, log: LogId, update: Update, cx: &mut Context<'_>) {
-        let Update { done, advance, error, went_offline, has_loss_to_report } = update;
-        self.complete(done, cx);
+        let Update { mut done, advance, error, went_offline, has_loss_to_report, may_continue_loading } = update;
+        self.complete(&mut done, cx);
+        self.completions = done;
+
         self.propagate_replica_changes();
         self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
         self.queries.resume_deferred(log, &self.shared.replicas, cx);
@@ -88,7 +93,7 @@ impl Broker {
         if advance != Advance::default() {
             self.shares.on_log_advanced(log);
         }
-        if advance.visible_bytes > 0 {
+        if may_continue_loading {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         }
 
@@ -112,8 +117,8 @@ impl Broker {
     }
 
     /// Dispatches append completions to their requests or coordinators.
-    pub(super) fn complete(&mut self, done: Vec<Completion>, cx: &mut Context<'_>) {
-        for completion in done {
+    pub(super) fn complete(&mut self, done: &mut Vec<Completion>, cx: &mut Context<'_>) {
+        for completion in done.drain(..) {
             match completion.waiter {
                 Waiter::Produce(_) => self.produces.complete([completion], &self.shared.replicas, cx),
                 Waiter::Marker(slot) => {
@@ -143,9 +148,13 @@ impl Broker {
         while let Some(log) = self.shared.replicas.pop_changed() {
             notify_sessions(&mut self.fetches, log, &self.shared.replicas);
             self.fetchers.on_replica_changed(log);
-            self.isr.on_replica_changed(log, &self.shared.replicas);
-            self.logs.on_replica_changed(log, &self.shared.replicas);
-            self.stalls.on_replica_changed(log, &self.shared);
+
+            let replica = self.shared.replicas.get(log);
+            self.logs.on_replica_changed(log, replica);
+            if let Some(replica) = replica {
+                self.isr.on_replica_changed(replica);
+                self.stalls.on_replica_changed(replica, &self.shared);
+            }
         }
 
         while let Some(fetch) = self.fetches.pop_idle_fetch() {

@@ -92,8 +92,8 @@ pub(super) struct Stalls {
 
 impl Stalls {
     /// Starts to watch a replica that has work in flight.
-    pub(super) fn on_replica_changed(&mut self, log: LogId, shared: &Shared) {
-        let Some(replica) = shared.replicas.get(log) else { return };
+    pub(super) fn on_replica_changed(&mut self, replica: &Replica, shared: &Shared) {
+        let log = replica.log;
         if !self.disks.is_watching(log)
             && let Some(progress) = disk_progress(replica, shared)
         {
@@ -152,8 +152,8 @@ impl Stalls {
     }
 
     /// Schedules the next sample if there is anything to watch. `has_reads` tells whether a read is in flight.
-    pub(super) fn schedule(&mut self, has_reads: bool, cx: &mut Context<'_>) {
-        if self.due_at.is_some() || (self.is_idle() && !has_reads) {
+    pub(super) fn schedule(&mut self, has_reads: impl FnOnce() -> bool, cx: &mut Context<'_>) {
+        if self.due_at.is_some() || (self.is_idle() && !has_reads()) {
             return;
         }
 
@@ -329,7 +329,9 @@ impl Stalls {
 
     /// Returns what this node's own stalls make of it. It stays suspect during their hold-down.
     pub(super) fn condition(&self) -> BrokerCondition {
-        if self.is_stalled() {
+        if self.findings.is_empty() {
+            BrokerCondition::Up
+        } else if self.is_stalled() {
             BrokerCondition::Stalled
         } else if self.findings.iter().any(|stall| stall.kind != StallKind::Follower) {
             BrokerCondition::Suspect

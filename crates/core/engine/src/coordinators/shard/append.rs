@@ -17,6 +17,11 @@ use crate::context::Context;
 use crate::replica::{Acked, Acks, AppendError, Completion, Replica, Replicas, Waiter};
 
 impl<S: Shard> Runtime<S> {
+    /// Returns whether [`Self::flush`] has anything to do.
+    pub(crate) const fn has_unflushed_writes(&self) -> bool {
+        !self.unflushed.is_empty()
+    }
+
     /// Appends the queued writes of all shards. Appends are deferred until this call so that requests that arrive
     /// together share a batch.
     #[inline]

@@ -158,7 +158,7 @@ impl<S: Shard> Runtime<S> {
         }
 
         let timeout = writes.oldest_waiter_since().map(|since| since.plus_ms(S::write_options(cx.config).timeout_ms));
-        match [timers.next(), timeout].into_iter().flatten().min() {
+        match Mono::earliest(timers.next(), timeout) {
             Some(at) => self.deadlines.set(log, at),
             None => self.deadlines.cancel(&log),
         }
@@ -168,7 +168,7 @@ impl<S: Shard> Runtime<S> {
 
     /// Returns when [`Self::tick`] must be called next.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        [self.deadlines.next(), self.pacer.resume_at()].into_iter().flatten().min()
+        Mono::earliest(self.deadlines.next(), self.pacer.resume_at())
     }
 
     /// Continues paused loads, runs the timers that are due, and times out writes.

@@ -88,6 +88,11 @@ impl ShareCoordinator {
         });
     }
 
+    /// Returns whether any writes or logs to prune wait for the end of the step.
+    pub(crate) const fn has_queued_work(&self) -> bool {
+        self.has_unflushed_writes() || !self.shared.prunable.is_empty()
+    }
+
     /// Takes the logs to prune, each with its new log start offset.
     pub(crate) fn take_prunable(&mut self) -> Vec<(LogId, Offset)> {
         core::mem::take(&mut self.shared.prunable)

@@ -124,6 +124,16 @@ impl Transactions<'_> {
 }
 
 impl TransactionCoordinator {
+    /// Returns whether any writes, markers or requests wait for the end of the step, or ids may have to be reclaimed.
+    pub(crate) fn has_queued_work(&self) -> bool {
+        let shared = &self.shared;
+        self.has_unflushed_writes()
+            || shared.markers.has_unsent()
+            || shared.producer_ids.needs_block()
+            || !shared.last_transactions.is_empty()
+            || shared.disposable.surplus() > 0
+    }
+
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
         let mut has_new = self.shared.markers.has_unsent();

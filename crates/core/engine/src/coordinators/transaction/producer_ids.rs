@@ -32,6 +32,10 @@ impl ProducerIdPool {
         self.needs_block = false;
     }
 
+    pub(super) const fn needs_block(&self) -> bool {
+        self.needs_block
+    }
+
     /// Returns whether to request the next block, and clears `needs_block`. A failed request is therefore retried only
     /// after the next call to `take`.
     pub(crate) const fn take_need(&mut self) -> bool {

@@ -49,7 +49,8 @@ impl Queries {
 
     /// Continues the requests that wait for a replica. Must be called when that replica may have changed or is gone.
     pub(crate) fn resume_deferred(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        for request in self.deferred.remove(&log).unwrap_or_default() {
+        let Some(requests) = self.deferred.remove(&log) else { return };
+        for request in requests {
             self.serve_or_defer(request, replicas, cx);
         }
     }

@@ -105,6 +105,14 @@ impl Shares {
         }
     }
 
+    /// Returns whether [`Self::flush`] or [`Self::pop_topic_to_create`] has anything to do.
+    pub(crate) fn has_queued_work(&self) -> bool {
+        !self.woken.is_empty()
+            || !self.ready.is_empty()
+            || !self.changed.is_empty()
+            || self.dead_letters.has_queued_work()
+    }
+
     /// Serves the requests that can complete, and starts the reads and writes that the step has made necessary.
     pub(crate) fn flush(&mut self, replicas: &Replicas, persister: &mut Persister, cx: &mut Context<'_>) {
         loop {

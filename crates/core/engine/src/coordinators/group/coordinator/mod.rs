@@ -125,6 +125,16 @@ impl GroupCoordinator {
         })
     }
 
+    /// Returns whether any writes, operations, queries or results wait for the end of the step.
+    pub(crate) fn has_queued_work(&self) -> bool {
+        let Shared { share_changes, lag, backlogs, marker_results, .. } = &self.shared;
+        self.has_unflushed_writes()
+            || share_changes.has_unsubmitted()
+            || lag.has_unsent()
+            || backlogs.has_unsent()
+            || !marker_results.is_empty()
+    }
+
     /// Handles a group API request.
     pub(crate) fn handle(
         &mut self,

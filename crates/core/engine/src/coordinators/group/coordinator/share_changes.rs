@@ -26,6 +26,12 @@ pub(super) struct ShareChanges {
     cancelled: Vec<u64>,
 }
 
+impl ShareChanges {
+    pub(super) fn has_unsubmitted(&self) -> bool {
+        !self.unsubmitted.is_empty() || !self.cancelled.is_empty()
+    }
+}
+
 #[derive(Debug)]
 struct PendingChange {
     shard: LogId,

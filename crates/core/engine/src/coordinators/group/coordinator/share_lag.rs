@@ -161,6 +161,10 @@ impl GroupCoordinator {
 }
 
 impl LagQueries {
+    pub(super) fn has_unsent(&self) -> bool {
+        self.calls.has_unsent()
+    }
+
     fn complete(
         &mut self,
         entry: OffsetsEntry,

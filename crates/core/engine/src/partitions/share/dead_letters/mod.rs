@@ -63,6 +63,10 @@ struct Job {
 }
 
 impl DeadLetters {
+    pub(super) fn has_queued_work(&self) -> bool {
+        self.calls.has_unsent() || !self.topics_to_create.is_empty()
+    }
+
     pub(super) fn is_reading(&self, ticket: Ticket) -> bool {
         self.reads.get(&ticket).is_some()
     }
