@@ -1,6 +1,8 @@
 //! Reads one partition as a sequence of records and markers.
 
 use std::collections::VecDeque;
+use std::slice;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_client_core::TopicPartition;
@@ -10,7 +12,7 @@ use ottla_protocol::records::{
     BatchError, BatchView, MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches, foreign_producer,
 };
 
-use crate::client::{Client, FetchLimits, only};
+use crate::client::{Client, FetchLimits, all, only};
 use crate::error::{Error, Result};
 use crate::metadata::Metadata;
 
@@ -40,7 +42,7 @@ pub(crate) enum Kind {
 pub(crate) struct LogReader<'a> {
     client: &'a Client<'a>,
     partition: TopicPartition,
-    metadata: Metadata,
+    metadata: Arc<Metadata>,
     /// The log start offset as last seen, and the end up to which the log is read.
     pub(crate) start: Offset,
     pub(crate) end: Offset,
@@ -53,18 +55,32 @@ pub(crate) struct LogReader<'a> {
 
 impl<'a> LogReader<'a> {
     pub(crate) async fn open(client: &'a Client<'a>, partition: &TopicPartition) -> Result<Self> {
-        let mut reader = Self {
+        let mut readers = Self::open_all(client, slice::from_ref(partition)).await?;
+        Ok(readers.pop().expect("each partition gets a reader"))
+    }
+
+    /// Returns a reader for each partition, in the same order. They share the lookups, because the metadata of a topic
+    /// lists all its partitions.
+    pub(crate) async fn open_all(client: &'a Client<'a>, partitions: &[TopicPartition]) -> Result<Vec<Self>> {
+        let look_up = async || {
+            let metadata = client.metadata_of_partitions(partitions).await?;
+            let starts = all(client.log_starts(&metadata, partitions).await)?;
+            let ends = all(client.high_watermarks(&metadata, partitions).await)?;
+            Ok((Arc::new(metadata), starts, ends))
+        };
+        let (metadata, starts, ends) = client.retry(look_up).await?;
+
+        let readers = partitions.iter().map(|partition| Self {
             client,
             partition: partition.clone(),
-            metadata: Metadata::default(),
-            start: Offset::ZERO,
-            end: Offset::ZERO,
-            next: Offset::ZERO,
+            metadata: Arc::clone(&metadata),
+            start: starts[partition],
+            end: ends[partition],
+            next: starts[partition],
             fetched: Bytes::new(),
             entries: VecDeque::new(),
-        };
-        reader.refresh().await?;
-        Ok(reader)
+        });
+        Ok(readers.collect())
     }
 
     /// Extends the reader to the current end of the log.
@@ -72,7 +88,7 @@ impl<'a> LogReader<'a> {
         let client = self.client;
         let read = async || {
             self.locate().await?;
-            only(client.high_watermarks(&self.metadata, std::slice::from_ref(&self.partition)).await)
+            only(client.high_watermarks(&self.metadata, slice::from_ref(&self.partition)).await)
         };
         self.end = client.retry(read).await?;
         Ok(())
@@ -111,8 +127,10 @@ impl<'a> LogReader<'a> {
 
     /// Finds the leader, and the start of the log.
     async fn locate(&mut self) -> Result<()> {
-        self.metadata = self.client.metadata_of_topic(&self.partition.topic).await?;
-        let start = only(self.client.log_starts(&self.metadata, std::slice::from_ref(&self.partition)).await)?;
+        let partitions = slice::from_ref(&self.partition);
+        self.metadata = Arc::new(self.client.metadata_of_partitions(partitions).await?);
+
+        let start = only(self.client.log_starts(&self.metadata, partitions).await)?;
         self.start = self.start.max(start);
         self.next = self.next.max(start);
         Ok(())

@@ -1,9 +1,10 @@
 //! The requests that list topics and brokers.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_client_core::Target;
+use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
@@ -26,9 +27,12 @@ impl Client<'_> {
         self.request_metadata(target, all_topics()).await
     }
 
-    /// Returns one topic, or none if it does not exist.
-    pub(crate) async fn metadata_of_topic(&self, name: &str) -> Result<Metadata> {
-        let topics = Some(vec![MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() }]);
+    /// Returns the topics of these partitions, except those that do not exist.
+    pub(crate) async fn metadata_of_partitions(&self, partitions: &[TopicPartition]) -> Result<Metadata> {
+        let names = BTreeSet::from_iter(partitions.iter().map(|partition| &*partition.topic));
+        let topic = |name: &str| MetadataRequestTopic { name: Some(name.to_owned()), ..Default::default() };
+
+        let topics = Some(names.into_iter().map(topic).collect());
         self.request_metadata(Target::Any, MetadataRequest { topics, ..all_topics() }).await
     }
 

@@ -50,7 +50,7 @@ pub enum Difference {
     WrittenAfterPromotion(Offset),
 }
 
-/// Compares each partition up to the current end of its copy. The mirror can keep running.
+/// Compares each partition up to the end that its copy has at the start. The mirror can keep running.
 ///
 /// After a promotion, applications change the copies, and so do retention and compaction. This then checks only that
 /// the source has received nothing since.
@@ -69,21 +69,26 @@ pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicP
     }
     state.check_is_copying(name)?;
 
-    let partitions = Vec::from_iter(state.partitions().map(|(partition, _)| partition));
-    let originals = BTreeSet::from_iter(metadata.all_partitions());
-    let total = state.partitions().map(|(_, state)| state.end.distance_from(state.source_start)).sum();
-    let comparisons = stream::iter(partitions).map(async |partition| {
-        if !originals.contains(&partition) {
-            return Ok((partition, Comparison::default().with(Difference::NoSource)));
-        }
+    let listed = BTreeSet::from_iter(metadata.all_partitions());
+    let (partitions, unlisted): (Vec<_>, Vec<_>) =
+        state.partitions().map(|(partition, _)| partition).partition(|partition| listed.contains(partition));
 
-        // The copy's end comes first, so that the source's end is not below it.
-        let copy = LogReader::open(&reader.client, &partition).await?;
-        let original = LogReader::open(&source, &partition).await?;
-        let comparison = compare(original, copy, |offsets| env.notify(Event::Compared { offsets, total })).await?;
-        Ok((partition, comparison))
+    // The ends of the copies come first, so that the source's ends are not below them.
+    let copies = LogReader::open_all(&reader.client, &partitions).await?;
+    let originals = LogReader::open_all(&source, &partitions).await?;
+
+    let total = state.partitions().map(|(_, state)| state.end.distance_from(state.source_start)).sum();
+    let logs = partitions.into_iter().zip(originals.into_iter().zip(copies));
+    let comparisons = stream::iter(logs).map(async |(partition, (original, copy))| {
+        let comparison = compare(original, copy, |offsets| env.notify(Event::Compared { offsets, total })).await;
+        comparison.map(|comparison| (partition, comparison))
     });
-    comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await
+    let mut comparisons: BTreeMap<_, _> = comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
+
+    for partition in unlisted {
+        comparisons.insert(partition, Comparison::default().with(Difference::NoSource));
+    }
+    Ok(comparisons)
 }
 
 async fn compare(mut source: LogReader<'_>, mut copy: LogReader<'_>, on_progress: impl Fn(u64)) -> Result<Comparison> {
