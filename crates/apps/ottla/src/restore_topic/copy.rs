@@ -17,6 +17,8 @@ use super::target::HiddenTopic;
 
 /// The number of partitions that are copied at a time. Each holds one downloaded object in memory.
 const CONCURRENT_PARTITIONS: usize = 8;
+/// The number of groups whose offsets are set at a time, so that they share a flush.
+const CONCURRENT_GROUPS: usize = 32;
 /// The errors after which the topic is published without a group's offsets. Repeating the command would not help.
 const GROUP_REJECTIONS: [ErrorCode; 3] =
     [ErrorCode::NonEmptyGroup, ErrorCode::GroupIdNotFound, ErrorCode::OffsetMetadataTooLarge];
@@ -37,13 +39,35 @@ pub(super) async fn fill_and_publish(
 ) -> anyhow::Result<()> {
     let copied = copy_records(plan, topic).await?;
     release.await?;
+    set_group_offsets(groups, topic).await?;
 
-    for (group, offsets) in groups {
+    // An unclean election may have truncated a partition since it was copied.
+    let ends = topic.end_offsets(copied.iter().map(|it| it.partition)).await?;
+    for Copied { partition, end, .. } in &copied {
+        let actual = ends[partition];
+        ensure!(actual == *end, "partition {partition} ends at offset {actual} instead of {end}");
+    }
+
+    let aborted: usize = copied.iter().map(|it| it.aborted_transactions).sum();
+    if aborted > 0 {
+        writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
+    }
+    topic.publish().await.context("cannot publish the topic")
+}
+
+async fn set_group_offsets(groups: &[(Group, GroupOffsets)], topic: &HiddenTopic<'_>) -> anyhow::Result<()> {
+    let coordinators = topic.find_coordinators(groups.iter().map(|(group, _)| group.id.clone())).await;
+    let commits = stream::iter(groups).map(async |(group, offsets)| {
         let result = if group.is_share {
             topic.set_share_offsets(&group.id, offsets).await
         } else {
-            topic.commit(&group.id, offsets).await
+            topic.commit(&group.id, offsets, coordinators.get(&group.id).copied()).await
         };
+        (group, offsets, result)
+    });
+
+    let mut commits = commits.buffered(CONCURRENT_GROUPS);
+    while let Some((group, offsets, result)) = commits.next().await {
         match result {
             Err(error) if error.code().is_some_and(|code| GROUP_REJECTIONS.contains(&code)) => {
                 print_skipped(topic.name, group, offsets, &error)?;
@@ -51,16 +75,7 @@ pub(super) async fn fill_and_publish(
             result => result.with_context(|| format!("cannot set the offsets of the group {}", group.id))?,
         }
     }
-    // An unclean election may have truncated a partition since it was copied.
-    for Copied { partition, end, .. } in &copied {
-        let actual = topic.end_offset(*partition).await?;
-        ensure!(actual == *end, "partition {partition} ends at offset {actual} instead of {end}");
-    }
-    let aborted: usize = copied.iter().map(|it| it.aborted_transactions).sum();
-    if aborted > 0 {
-        writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
-    }
-    topic.publish().await.context("cannot publish the topic")
+    Ok(())
 }
 
 async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::Result<Vec<Copied>> {
@@ -72,23 +87,23 @@ async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::R
         progress.set_bytes(done_bytes.get(), total_bytes);
     };
 
+    let ends = topic.end_offsets(plan.partitions().map(|partition| partition.log.partition)).await?;
     let copies = stream::iter(plan.partitions()).map(async |partition| {
-        let copied = copy_partition(plan, partition, topic, &on_progress).await;
+        let copied = copy_partition(plan, partition, ends[&partition.log.partition], topic, &on_progress).await;
         copied.with_context(|| format!("cannot restore partition {}", partition.log.partition))
     });
     copies.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await
 }
 
+/// Writes the batches after `committed`, where an earlier attempt has ended.
 async fn copy_partition(
     source: &TopicRestore,
     plan: &PartitionPlan,
+    committed: Offset,
     topic: &HiddenTopic<'_>,
     on_progress: &dyn Fn(u64),
 ) -> anyhow::Result<Copied> {
     let partition = plan.log.partition;
-    let committed = topic.end_offset(partition).await?;
-
-    let mut leader = None;
     let mut end = Offset::ZERO;
     let mut send = async |chunks: Vec<Chunk>| {
         for chunk in chunks {
@@ -96,7 +111,7 @@ async fn copy_partition(
             end = chunk.offsets.end;
 
             if end > committed {
-                topic.append(partition, chunk, &mut leader).await?;
+                topic.append(partition, chunk).await?;
             }
             if reaches_log_start {
                 topic.set_log_start(partition, plan.offsets.start).await?;

@@ -1,15 +1,19 @@
 //! The requests that fill a hidden topic, and publish it. All of them can be repeated.
 
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use anyhow::Context as _;
 use ottla_client::admin::{ConfigResource, OffsetSpec, Results, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, PartitionId, Result, Target, TopicPartition};
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_protocol::extension::hidden::{Chunk, append_request, commit_request};
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::MetadataRequest;
+use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::{DeleteRecordsRequest, MetadataRequest};
 use ottla_restore::topic::GroupOffsets;
 
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
@@ -23,63 +27,87 @@ pub(super) struct HiddenTopic<'a> {
     admin: &'a Admin,
     pub(super) name: &'a str,
     pub(super) id: TopicId,
+    /// The leaders as last seen. All partitions share a lookup, because its response lists them all.
+    leaders: RefCell<BTreeMap<PartitionId, NodeId>>,
 }
 
 impl<'a> HiddenTopic<'a> {
     pub(super) async fn open(admin: &'a Admin, name: &'a str) -> Result<Self> {
         let topic = retry(admin, async || admin.describe_topic(name).await).await?;
-        Ok(Self { admin, name, id: topic.id.ok_or(ErrorCode::UnknownTopicId)? })
+        let id = topic.id.ok_or(ErrorCode::UnknownTopicId)?;
+        Ok(Self { admin, name, id, leaders: RefCell::new(leaders_of(&topic)) })
     }
 
-    /// Returns a partition's high watermark.
-    pub(super) async fn end_offset(&self, partition: PartitionId) -> Result<Offset> {
+    /// Returns the high watermark of each partition.
+    pub(super) async fn end_offsets(
+        &self,
+        partitions: impl IntoIterator<Item = PartitionId>,
+    ) -> anyhow::Result<BTreeMap<PartitionId, Offset>> {
+        let mut missing = BTreeSet::from_iter(partitions);
+        let mut ends = BTreeMap::new();
+
+        // The results are sorted, so an error belongs to the first missing partition.
         let list = async || {
-            let latest = [(self.partition(partition), OffsetSpec::Latest)];
-            let offset = only(self.admin.list_offsets(latest, IsolationLevel::ReadUncommitted).await)?;
-            offset.ok_or(ErrorCode::OffsetNotAvailable.into())
-        };
-        retry(self.admin, list).await
-    }
-
-    /// Returns once the batches are committed. `leader` caches the partition's leader between calls.
-    pub(super) async fn append(&self, partition: PartitionId, chunk: Chunk, leader: &mut Option<Target>) -> Result<()> {
-        let request = append_request([(LogId { topic_id: self.id, partition }, &chunk)], REQUEST_TIMEOUT_MS);
-        let send = async || {
-            let target = match leader.take() {
-                Some(target) => target,
-                None => self.find_leader(partition).await?,
-            };
-
-            let response = self.admin.call(target, request.clone()).await?;
-            let result = response.responses.first().and_then(|topic| topic.partition_responses.first());
-            let result = result.ok_or(ErrorCode::UnknownServerError)?;
-            Error::check(result.error_code, result.error_message.as_deref())?;
-            *leader = Some(target);
+            let latest = Vec::from_iter(missing.iter().map(|it| (self.partition(*it), OffsetSpec::Latest)));
+            for (name, offset) in self.admin.list_offsets(latest, IsolationLevel::ReadUncommitted).await {
+                ends.insert(name.partition, offset?.ok_or(ErrorCode::OffsetNotAvailable)?);
+                missing.remove(&name.partition);
+            }
             Ok(())
         };
-        retry(self.admin, send).await
+        let result = retry(self.admin, list).await;
+
+        if let Some(partition) = missing.first() {
+            result.with_context(|| format!("cannot restore partition {partition}"))?;
+        }
+        Ok(ends)
+    }
+
+    /// Returns once the batches are committed.
+    pub(super) async fn append(&self, partition: PartitionId, chunk: Chunk) -> Result<()> {
+        let request = append_request([(LogId { topic_id: self.id, partition }, &chunk)], REQUEST_TIMEOUT_MS);
+        let send = async |leader| {
+            let response = self.admin.call(leader, request.clone()).await?;
+            let result = response.responses.first().and_then(|topic| topic.partition_responses.first());
+            let result = result.ok_or(ErrorCode::UnknownServerError)?;
+            Error::check(result.error_code, result.error_message.as_deref())
+        };
+        self.on_leader(partition, send).await
     }
 
     pub(super) async fn set_log_start(&self, partition: PartitionId, offset: Offset) -> Result<()> {
-        let delete = async || match only(self.admin.delete_records([(self.partition(partition), offset)]).await) {
+        let start =
+            DeleteRecordsPartition { partition_index: partition.get(), offset: offset.get(), ..Default::default() };
+        let topic = DeleteRecordsTopic { name: self.name.into(), partitions: vec![start], ..Default::default() };
+        let request =
+            DeleteRecordsRequest { topics: vec![topic], timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() };
+
+        let delete = async |leader| match self.admin.call_checked(leader, request.clone().into()).await {
             // A new leader's high watermark may not have reached the committed records yet.
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => {
                 Err(ErrorCode::OffsetNotAvailable.into())
             }
             result => result,
         };
-        retry(self.admin, delete).await.map(drop)
+        self.on_leader(partition, delete).await
     }
 
-    /// Commits a group's offsets.
-    pub(super) async fn commit(&self, group: &str, offsets: &GroupOffsets) -> Result<()> {
+    /// Returns the coordinators of those groups that have one at the moment.
+    pub(super) async fn find_coordinators(&self, groups: impl Iterator<Item = String>) -> BTreeMap<String, NodeId> {
+        let found = self.admin.find_group_coordinators(groups).await;
+        found.into_iter().filter_map(|(group, coordinator)| Some((group, coordinator.ok()?))).collect()
+    }
+
+    /// Commits a group's offsets. Only the first attempt uses the `known` coordinator.
+    pub(super) async fn commit(&self, group: &str, offsets: &GroupOffsets, mut known: Option<NodeId>) -> Result<()> {
         let commits = offsets.iter().map(|(partition, commit)| (self.id, *partition, commit.offset, &*commit.metadata));
         let request = commit_request(group, commits);
         let send = async || {
-            let coordinator = only(self.admin.find_group_coordinators([group.to_owned()]).await)?;
-            let response = self.admin.call(Target::Broker(coordinator), request.clone()).await?;
-            let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
-            results.try_for_each(|it| Error::check(it.error_code, None))
+            let coordinator = match known.take() {
+                Some(coordinator) => coordinator,
+                None => only(self.admin.find_group_coordinators([group.to_owned()]).await)?,
+            };
+            self.admin.call_checked(Target::Broker(coordinator), request.clone().into()).await
         };
         retry(self.admin, send).await
     }
@@ -117,15 +145,33 @@ impl<'a> HiddenTopic<'a> {
         let _ = tokio::time::timeout(PROPAGATION_LIMIT, poll).await;
     }
 
-    async fn find_leader(&self, partition: PartitionId) -> Result<Target> {
-        let topic = self.admin.describe_topic(self.name).await?;
-        let leader = topic.partition(partition).and_then(|it| it.leader);
-        leader.map(Target::Broker).ok_or(ErrorCode::LeaderNotAvailable.into())
+    /// Sends a request to a partition's leader, which is looked up again after an error.
+    async fn on_leader(&self, partition: PartitionId, send: impl AsyncFn(Target) -> Result<()>) -> Result<()> {
+        let attempt = async || {
+            let result = send(Target::Broker(self.leader(partition).await?)).await;
+            if result.is_err() {
+                self.leaders.borrow_mut().remove(&partition);
+            }
+            result
+        };
+        retry(self.admin, attempt).await
+    }
+
+    async fn leader(&self, partition: PartitionId) -> Result<NodeId> {
+        if !self.leaders.borrow().contains_key(&partition) {
+            let topic = self.admin.describe_topic(self.name).await?;
+            self.leaders.replace(leaders_of(&topic));
+        }
+        self.leaders.borrow().get(&partition).copied().ok_or(ErrorCode::LeaderNotAvailable.into())
     }
 
     fn partition(&self, partition: PartitionId) -> TopicPartition {
         TopicPartition::new(self.name, partition.get())
     }
+}
+
+fn leaders_of(topic: &TopicDescription) -> BTreeMap<PartitionId, NodeId> {
+    topic.partitions.iter().filter_map(|partition| Some((partition.id, partition.leader?))).collect()
 }
 
 /// Retries until `--timeout`. Unlike an admin call, it also waits for a broker that does not know the topic yet.
