@@ -20,6 +20,8 @@ use crate::records;
 const REMOVAL_BACKOFF: Duration = Duration::from_millis(25);
 /// Exceeds two rounds of the default `group.initial.rebalance.delay.ms`.
 const REBALANCE_WAIT: Duration = Duration::from_secs(8);
+/// The number of groups whose commits share one timeout.
+const GROUPS_PER_CALL: usize = 1_000;
 
 /// The change of one committed offset, or of a share group's start offset. Execute it with [`commit`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -92,17 +94,33 @@ pub async fn offsets_to_copy(admin: &Admin, source: &str) -> Result<BTreeMap<Top
 /// Commits the changes of a plan. Also returns the [formatted](format_offsets) previous offsets of the partitions that
 /// were changed, so that the user can undo even a partial change.
 pub async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<TopicPartition, ()>, String) {
-    let changes = Vec::from_iter(plan.iter().filter_map(Seek::change));
-    let results = if plan.iter().any(|it| it.is_share) {
-        admin.alter_share_group_offsets(group, changes).await
-    } else {
-        admin.alter_group_offsets(group, changes).await
-    };
+    commit_each(admin, &[(group, plan)]).await.pop().expect("each plan has an outcome")
+}
 
-    let undo =
-        plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
-    let undo = format_offsets(undo);
-    (results, undo)
+/// Like [`commit`], for the plans of distinct groups. Returns the outcomes in the same order.
+pub async fn commit_each(admin: &Admin, plans: &[(&str, &[Seek])]) -> Vec<(Results<TopicPartition, ()>, String)> {
+    let mut outcomes = Vec::new();
+    for plans in plans.chunks(GROUPS_PER_CALL) {
+        let mut commits = BTreeMap::new();
+        let mut committed = BTreeMap::new();
+        for &(group, plan) in plans {
+            let changes = BTreeMap::from_iter(plan.iter().filter_map(Seek::change));
+            if plan.iter().any(|it| it.is_share) {
+                committed.insert(group.to_owned(), admin.alter_share_group_offsets(group, changes).await);
+            } else {
+                commits.insert(group.to_owned(), changes);
+            }
+        }
+        committed.extend(admin.alter_offsets_of_groups(commits).await);
+
+        for &(group, plan) in plans {
+            let results = committed.remove(group).expect("each group has one plan");
+            let is_changed = |partition: &TopicPartition| matches!(results.get(partition), Some(Ok(())));
+            let undo = format_offsets(plan.iter().filter_map(Seek::undo).filter(|(it, _)| is_changed(it)));
+            outcomes.push((results, undo));
+        }
+    }
+    outcomes
 }
 
 /// Like [`commit`], for a group with members. Only an empty group accepts the commit, so this removes the members, and

@@ -40,21 +40,20 @@ impl Admin {
         group_id: &str,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, ()> {
+        let groups = BTreeMap::from([(group_id.to_owned(), BTreeMap::from_iter(offsets))]);
+        self.alter_offsets_of_groups(groups).await.remove(group_id).expect("each group has a result")
+    }
+
+    /// Like [`Self::alter_group_offsets`], for several groups. Their commits are sent concurrently.
+    pub async fn alter_offsets_of_groups(
+        &self,
+        groups: BTreeMap<String, BTreeMap<TopicPartition, Offset>>,
+    ) -> BTreeMap<String, Results<TopicPartition, ()>> {
         let operation = self.operation("committing offsets");
-        let offsets = BTreeMap::from_iter(offsets);
-        let partitions: Vec<_> = offsets.keys().cloned().collect();
-
-        let partition = |partition: &TopicPartition| OffsetCommitRequestPartition {
-            partition_index: partition.partition.get(),
-            committed_offset: offsets[partition].get(),
-            ..Default::default()
-        };
-
-        let topic = |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() };
-        let topics = nest(&partitions, partition, topic);
-        let request = &OffsetCommitRequest { group_id: group_id.into(), topics, ..Default::default() };
-        let send = |target| async move {
-            let request = request.clone();
+        let groups = &groups;
+        let send = |target, mut ids: Vec<String>| async move {
+            let id = ids.pop().ok_or_else(omitted)?;
+            let request = commit_request(&id, &groups[&id]);
             let response =
                 operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, move |_| request.clone()).await?;
             let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
@@ -62,8 +61,27 @@ impl Admin {
 
             // The response has no top-level error code, so a coordinator error appears on every partition.
             let transient = results.values().find_map(|it| it.clone().err().filter(is_transient));
-            transient.map_or(Ok(results), Err)
+            Ok(Results::from([(id, transient.map_or(Ok(results), Err))]))
         };
-        complete(partitions, operation.on_coordinator(Coordinator::Group, group_id, send).await)
+
+        let ids = Vec::from_iter(groups.keys().cloned());
+        let mut results = BTreeMap::new();
+        for (id, response) in operation.on_coordinators(Coordinator::Group, ids, 1, send).await {
+            let partitions = groups[&id].keys().cloned().collect();
+            results.insert(id, complete(partitions, response));
+        }
+        results
     }
+}
+
+fn commit_request(group_id: &str, offsets: &BTreeMap<TopicPartition, Offset>) -> OffsetCommitRequest {
+    let partition = |partition: &TopicPartition| OffsetCommitRequestPartition {
+        partition_index: partition.partition.get(),
+        committed_offset: offsets[partition].get(),
+        ..Default::default()
+    };
+    let topic = |name, partitions| OffsetCommitRequestTopic { name, partitions, ..Default::default() };
+
+    let topics = nest(&Vec::from_iter(offsets.keys().cloned()), partition, topic);
+    OffsetCommitRequest { group_id: group_id.into(), topics, ..Default::default() }
 }

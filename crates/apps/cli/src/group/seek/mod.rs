@@ -9,7 +9,7 @@ use clap::{ArgGroup, Args};
 use ottla_client::{Offset, TopicPartition};
 use ottla_operations::failure;
 use ottla_operations::seek::{
-    Destination, Seek, commit, commit_removing_members, is_group_active, offsets_to_copy, plan_seeks,
+    Destination, Seek, commit_each, commit_removing_members, is_group_active, offsets_to_copy, plan_seeks,
 };
 use ottla_operations::shell::Command;
 
@@ -114,16 +114,21 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
 /// Commits the plans. A failure does not stop the other groups, and each group that has moved gets its undo command.
 async fn apply(plans: &[GroupPlan], args: &SeekArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
+    let mut commits = Vec::new();
+    if args.remove_members {
+        for GroupPlan { group, seeks } in plans {
+            commits.push(commit_removing_members(&admin, group, seeks).await);
+        }
+    } else {
+        let plans = Vec::from_iter(plans.iter().map(|plan| (plan.group.as_str(), plan.seeks.as_slice())));
+        commits.extend(commit_each(&admin, &plans).await.into_iter().map(Ok));
+    }
+
     let mut outcomes = Vec::new();
     let mut undo_commands = Vec::new();
-    for GroupPlan { group, seeks } in plans {
+    for (GroupPlan { group, seeks }, committed) in plans.iter().zip(commits) {
         let name = |partition: TopicPartition| {
             if args.groups.len() == 1 { partition.to_string() } else { format!("{partition} of {group}") }
-        };
-        let committed = if args.remove_members {
-            commit_removing_members(&admin, group, seeks).await
-        } else {
-            Ok(commit(&admin, group, seeks).await)
         };
 
         match committed {
