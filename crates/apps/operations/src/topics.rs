@@ -220,43 +220,54 @@ pub(crate) fn replication(partition: &PartitionDescription, reassignment: Option
 /// Adds the offsets, sizes, configs and [`Conditions`] to a topic's metadata. A value that cannot be read is `None`.
 /// Failed requests are reported as warnings. For `forwarder`, see [`Conditions::read`].
 pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDescription) -> TopicDetails {
+    describe_each(admin, forwarder, vec![topic]).await.pop().expect("each topic has details")
+}
+
+/// Like [`describe`], for distinct topics that are sorted by name. They share the requests, and so their warnings.
+pub async fn describe_each(
+    admin: &Admin,
+    forwarder: Option<&Admin>,
+    topics: Vec<TopicDescription>,
+) -> Vec<TopicDetails> {
     let admin = admin.limited_to(DETAIL_TIMEOUT);
-    let partitions = Vec::from_iter(topic.topic_partitions());
-    let resource = ConfigResource::Topic(topic.name.to_string());
+    let partitions = Vec::from_iter(topics.iter().flat_map(TopicDescription::topic_partitions));
+    let resource = |name: &str| ConfigResource::Topic(name.to_owned());
+    let resources = Vec::from_iter(topics.iter().map(|topic| resource(&topic.name)));
 
     let cluster = admin.describe_cluster().await;
     let brokers = cluster.as_ref().map(|it| it.brokers.clone()).unwrap_or_default();
-    let metadata = Metadata { topics: vec![topic], brokers, ..Metadata::default() };
-    let (bounds, log_dirs, mut configs, conditions) = join4(
+    let metadata = Metadata { topics, brokers, ..Metadata::default() };
+    let (bounds, log_dirs, configs, conditions) = join4(
         online_bounds(&admin, &metadata, partitions.clone()),
         admin.describe_log_dirs(Some(&partitions)),
-        admin.describe_configs([resource.clone()]),
+        admin.describe_configs(resources),
         Conditions::read(&admin, forwarder, &metadata),
     )
     .await;
 
-    let summary = conditions.summarize(&metadata.topics[0]);
     let sizes = partition_sizes(&log_dirs);
+    let configs_of = |name: &str| configs.get(&resource(name))?.as_ref().ok();
 
-    let configs = configs.remove(&resource).transpose();
-    let is_tiered = configs.iter().flatten().any(|entries| is_tiered(entries));
-    let tiered = Vec::from_iter(bounds.iter().filter(|(_, it)| is_tiered && it.is_ok()).map(|(it, _)| it.clone()));
+    let has_tiering = |name: &str| configs_of(name).is_some_and(|entries| is_tiered(entries));
+    let tiered = bounds.iter().filter(|(partition, bounds)| bounds.is_ok() && has_tiering(&partition.topic));
+    let tiered = Vec::from_iter(tiered.map(|(partition, _)| partition.clone()));
     let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);
     let (local_starts, last_uploaded) = join(list(OffsetSpec::EarliestLocal), list(OffsetSpec::LatestTiered)).await;
-    let tiered_sizes = if is_tiered { diagnostics::tiered_sizes(&admin).await } else { BTreeMap::new() };
+    let is_any_tiered = metadata.topics.iter().any(|topic| has_tiering(&topic.name));
+    let tiered_sizes = if is_any_tiered { diagnostics::tiered_sizes(&admin).await } else { BTreeMap::new() };
 
     let errors = [
         ("remote offsets", last_uploaded.values().find_map(|it| it.as_ref().err())),
         ("offsets", bounds.values().find_map(|it| it.as_ref().err())),
         ("sizes", log_dirs.as_ref().map_or_else(Some, |dirs| dirs.values().find_map(|it| it.as_ref().err()))),
         ("problems", cluster.as_ref().err()),
-        ("configs", configs.as_ref().err()),
+        ("configs", configs.values().find_map(|it| it.as_ref().err())),
     ];
 
     let warnings = errors.into_iter().filter_map(|(what, error)| Some(format!("cannot read all {what}: {}", error?)));
-    let warnings = warnings.chain(conditions.warnings.iter().cloned()).collect();
+    let warnings = Vec::from_iter(warnings.chain(conditions.warnings.iter().cloned()));
 
-    let partitions = metadata.partitions().map(|(partition, description)| {
+    let partition_details = |(partition, description): (TopicPartition, &PartitionDescription)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());
         let offset_in = |offsets: &Results<_, Option<Offset>>| offsets.get(&partition)?.as_ref().ok()?.map(Offset::get);
         PartitionDetails {
@@ -281,15 +292,21 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             size_bytes: sizes.get(&partition).copied(),
             remote_size_bytes: tiered_sizes.get(&partition).map(|sizes| sizes.remote_bytes),
         }
-    });
+    };
 
-    let partitions: Vec<_> = partitions.collect();
-    let configs = configs.ok().flatten().map(|entries| {
-        entries.into_iter().filter(|it| it.source == ConfigSource::Topic).map(|it| (it.name, it.value)).collect()
+    let details = metadata.topics.iter().map(|topic| {
+        let partitions = Vec::from_iter(topic.topic_partitions().zip(&topic.partitions).map(partition_details));
+        let configs = configs_of(&topic.name).map(|entries| {
+            let overrides = entries.iter().filter(|it| it.source == ConfigSource::Topic);
+            overrides.map(|it| (it.name.clone(), it.value.clone())).collect()
+        });
+
+        let offsets = crate::total(partitions.iter().map(|it| it.offsets));
+        let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
+        let summary = conditions.summarize(topic);
+        TopicDetails { summary, offsets, size_bytes, configs, partitions, warnings: warnings.clone() }
     });
-    let offsets = crate::total(partitions.iter().map(|it| it.offsets));
-    let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
-    TopicDetails { summary, offsets, size_bytes, configs, partitions, warnings }
+    details.collect()
 }
 
 /// Returns whether a topic with these configs uses tiered storage.

@@ -22,6 +22,9 @@ use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::plural;
 
+/// The number of topics that share one timeout. Their undo commands are printed before the next ones are deleted.
+const TOPICS_PER_DELETION: usize = 100;
+
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
     "ottla topic create payments",
@@ -127,13 +130,14 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
 
 pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (responsive, forwarder) = cx.responsive_admins().await?;
+    let mut visible = Vec::new();
     let mut found = Vec::new();
     let mut ids = BTreeMap::new();
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
             Ok(topic) => {
                 ids.extend(topic.id.map(|id| (name.as_str(), id)));
-                found.push(topics::describe(&responsive, Some(&forwarder), topic).await);
+                visible.push(topic);
             }
             Err(error) if error.exit() == Exit::NotFound => match describe_unfinished(cx, name).await? {
                 Some(details) => found.push(details),
@@ -143,6 +147,11 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
             Err(error) => return Err(error),
         }
     }
+
+    if !visible.is_empty() {
+        found.extend(topics::describe_each(&responsive, Some(&forwarder), visible).await);
+    }
+    found.sort_by(|a, b| a.summary.name.cmp(&b.summary.name));
 
     let rows = found.iter().map(|topic| {
         let offsets = topic.offsets.map(Cell::count);
@@ -165,17 +174,17 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let may_have_backup = Undo::read(&responsive).await != Undo::Impossible;
     let mut results = Vec::new();
-    for name in names {
-        let result = admin.delete_topic(name).await;
-        if result.is_ok() {
+    for names in names.chunks(TOPICS_PER_DELETION) {
+        let outcomes = admin.delete_topics(names.iter().map(ToString::to_string).collect()).await;
+        for (name, _) in outcomes.iter().filter(|(_, result)| result.is_ok()) {
             cx.note(format!("Deleted topic {name}."));
-            if may_have_backup && let Some(id) = ids.get(name) {
+            if may_have_backup && let Some(id) = ids.get(name.as_str()) {
                 let flags = cx.connection_args().restore_flags(cx.connection()?);
                 cx.note(format!("To undo: {}", undo_command(name, &id.to_string()).render(&flags)));
             }
         }
 
-        results.push((name, result));
+        results.extend(outcomes);
     }
 
     all_succeeded("delete", "topic", results)

@@ -13,7 +13,7 @@ use ottla_protocol::messages::metadata_response::{MetadataResponsePartition, Met
 use ottla_protocol::messages::{MetadataRequest, MetadataResponse};
 
 use super::Admin;
-use super::operation::{Operation, Results, concurrently, omitted};
+use super::operation::{Operation, Results, complete, concurrently, omitted};
 use crate::{Error, Result};
 
 /// The first Metadata version that can opt out of topic auto-creation.
@@ -183,12 +183,20 @@ impl Operation<'_> {
         Ok(topics)
     }
 
-    /// Waits briefly until every broker has applied a change to a topic, so that the caller's next request sees the
-    /// change on any broker. `is_applied` receives one broker's description of the topic, or `None` if that broker does
-    /// not know the topic.
-    pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
+    /// Waits briefly until every broker has applied a change to the named topics, so that the caller's next request
+    /// sees the change on any broker. `is_applied` receives one broker's description of a topic, or `None` if that
+    /// broker does not know the topic.
+    pub(super) async fn await_propagation(
+        self,
+        names: &[String],
+        is_applied: impl Fn(Option<&TopicDescription>) -> bool,
+    ) {
         let operation = self.limited_to(PROPAGATION_LIMIT);
-        let is_applied = &is_applied;
+        let is_done = &|described: Result<TopicDescription>| match described {
+            Ok(topic) => is_applied(Some(&topic)),
+            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => is_applied(None),
+            Err(error) => error.code() != Some(ErrorCode::LeaderNotAvailable),
+        };
 
         // The change is committed, so an error here must not fail the call.
         let Ok(cluster) = operation.cluster().await else { return };
@@ -198,12 +206,9 @@ impl Operation<'_> {
             polls.push(async move {
                 let mut failures = 0;
                 loop {
-                    let is_done = match operation.topic(Target::Broker(broker.id), name).await {
-                        Ok(topic) => is_applied(Some(&topic)),
-                        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => is_applied(None),
-                        Err(error) => error.code() != Some(ErrorCode::LeaderNotAvailable),
-                    };
-                    if is_done || !operation.back_off(&mut failures).await {
+                    let described = operation.topics(Target::Broker(broker.id), names.to_vec()).await;
+                    let are_all_done = complete(names.to_vec(), described).into_values().all(is_done);
+                    if are_all_done || !operation.back_off(&mut failures).await {
                         return;
                     }
                 }

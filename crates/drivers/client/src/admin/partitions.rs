@@ -87,7 +87,7 @@ impl Admin {
             let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
             Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
         };
-        operation.partitions_on_controller(Vec::from_iter(targets.keys().cloned()), send).await
+        operation.items_on_controller(Vec::from_iter(targets.keys().cloned()), send).await
     }
 
     /// Returns the reassignments that are in progress.
@@ -148,6 +148,6 @@ impl Admin {
             let topics = response.replica_election_results.into_iter().map(|it| (it.topic, it.partition_result));
             Ok(flatten(topics, |it| (it.partition_id, Error::check(it.error_code, it.error_message.as_deref()))))
         };
-        operation.partitions_on_controller(partitions, send).await
+        operation.items_on_controller(partitions, send).await
     }
 }

@@ -1,12 +1,12 @@
 //! Finds the brokers that serve a request: partition leaders, coordinators, the controller, or all of them.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::FindCoordinatorRequest;
+use parking_lot::Mutex;
 
 use super::operation::{ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted};
 use crate::{Error, Result};
@@ -108,42 +108,57 @@ impl Operation<'_> {
         self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
     }
 
-    /// Like [`Self::on_controller`], for a change that cannot be made twice. `repeated` is the error that the
-    /// controller returns if the change has already been made. That error counts as success if an earlier attempt timed
-    /// out or lost its connection, because the controller may have executed that attempt.
+    /// Like [`Self::change_each_once`], for a request with one change.
     pub(super) async fn change_once<S: Future<Output = Result<()>>>(
         self,
         repeated: ErrorCode,
         send: impl Fn(Target) -> S,
     ) -> Result<()> {
         let send = &send;
-        let may_be_done = &AtomicBool::new(false);
-        self.on_controller(|target| async move {
-            let result = send(target).await;
-            match result.as_ref().err().and_then(Error::code) {
-                Some(code) if code == repeated && may_be_done.load(Ordering::Relaxed) => return Ok(()),
-                Some(ErrorCode::NetworkException | ErrorCode::RequestTimedOut) => {
-                    may_be_done.store(true, Ordering::Relaxed)
-                }
-                _ => {}
-            }
-
-            result
-        })
-        .await
+        let send = |target, _| async move { Ok(Results::from([((), send(target).await)])) };
+        self.change_each_once(repeated, [()], send).await.remove(&()).expect("each item has a result")
     }
 
-    /// Sends requests for the partitions to the controller, in batches.
-    pub(super) async fn partitions_on_controller<V, S: Future<Output = Result<Results<TopicPartition, V>>>>(
+    /// Like [`Self::items_on_controller`], for changes that cannot be made twice. `repeated` is the error that the
+    /// controller returns if a change has already been made. That error counts as success if an earlier attempt timed
+    /// out or lost its connection, because the controller may have executed that attempt.
+    pub(super) async fn change_each_once<K: Ord + Clone, S: Future<Output = Result<Results<K, ()>>>>(
         self,
-        partitions: impl IntoIterator<Item = TopicPartition>,
-        send: impl Fn(Target, Vec<TopicPartition>) -> S,
-    ) -> Results<TopicPartition, V> {
-        let locate = |partitions: Vec<TopicPartition>, failures| async move {
-            let controller = self.controller(failures).await?;
-            Ok(partitions.into_iter().map(|partition| (partition, Ok(controller))).collect())
+        repeated: ErrorCode,
+        items: impl IntoIterator<Item = K>,
+        send: impl Fn(Target, Vec<K>) -> S,
+    ) -> Results<K, ()> {
+        let send = &send;
+        let may_be_done = &Mutex::new(BTreeSet::new());
+        let attempt = |target, items: Vec<K>| async move {
+            let mut results = complete(items.clone(), send(target, items).await);
+
+            let mut may_be_done = may_be_done.lock();
+            for (item, result) in &mut results {
+                match result.as_ref().err().and_then(Error::code) {
+                    Some(code) if code == repeated && may_be_done.contains(item) => *result = Ok(()),
+                    Some(ErrorCode::NetworkException | ErrorCode::RequestTimedOut) => {
+                        may_be_done.insert(item.clone());
+                    }
+                    _ => {}
+                }
+            }
+            Ok(results)
         };
-        self.route(partitions, ITEMS_PER_REQUEST, locate, send).await
+        self.items_on_controller(items, attempt).await
+    }
+
+    /// Sends requests for the items to the controller, in batches.
+    pub(super) async fn items_on_controller<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
+        self,
+        items: impl IntoIterator<Item = K>,
+        send: impl Fn(Target, Vec<K>) -> S,
+    ) -> Results<K, V> {
+        let locate = |items: Vec<K>, failures| async move {
+            let controller = self.controller(failures).await?;
+            Ok(items.into_iter().map(|item| (item, Ok(controller))).collect())
+        };
+        self.route(items, ITEMS_PER_REQUEST, locate, send).await
     }
 
     /// Sends a request to every live broker. If a broker fails with a transient error, the request is sent to all

@@ -8,7 +8,7 @@ use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
 
-use super::operation::{Operation, omitted};
+use super::operation::{Operation, Results, omitted};
 use super::{Admin, ConfigEntry, ConfigSource};
 use crate::{Error, Result};
 
@@ -75,7 +75,7 @@ impl Admin {
     pub async fn create_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
         let operation = self.operation("creating the topic");
         let created = operation.create_topic(&topic, false).await?;
-        operation.await_propagation(&topic.0.name, |it| it.is_some()).await;
+        operation.await_propagation(&[topic.0.name], |it| it.is_some()).await;
         Ok(created)
     }
 
@@ -94,27 +94,37 @@ impl Admin {
     /// UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. The call succeeds despite this error if an earlier
     /// attempt got no response, because that attempt may have deleted the topic.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
+        self.delete_topics(vec![name.to_owned()]).await.remove(name).expect("each topic has a result")
+    }
+
+    /// Like [`Self::delete_topic`], with a result for each topic.
+    pub async fn delete_topics(&self, names: Vec<String>) -> Results<String, ()> {
         let operation = self.operation("deleting the topic");
-        let send = |target| async move {
-            let name = name.to_owned();
+        let send = |target, names: Vec<String>| async move {
             let timeout_ms = operation.timeout_ms();
             let build = move |version| {
                 let mut request = DeleteTopicsRequest { timeout_ms, ..Default::default() };
                 if version >= FIRST_DELETE_VERSION_WITH_IDS {
-                    request.topics.push(DeleteTopicState { name: Some(name.clone()), ..Default::default() });
+                    let topic = |name| DeleteTopicState { name: Some(name), ..Default::default() };
+                    request.topics = names.iter().cloned().map(topic).collect();
                 } else {
-                    request.topic_names.push(name.clone());
+                    request.topic_names.clone_from(&names);
                 }
                 request
             };
 
-            let result = operation.call_with(target, i16::MAX, build).await?.responses.pop().ok_or_else(omitted)?;
-            Error::check(result.error_code, result.error_message.as_deref())
+            let results = operation.call_with(target, i16::MAX, build).await?.responses.into_iter();
+            let results =
+                results.filter_map(|it| Some((it.name?, Error::check(it.error_code, it.error_message.as_deref()))));
+            Ok(results.collect())
         };
+        let results = operation.change_each_once(ErrorCode::UnknownTopicOrPartition, names, send).await;
 
-        operation.change_once(ErrorCode::UnknownTopicOrPartition, send).await?;
-        operation.await_propagation(name, |it| it.is_none()).await;
-        Ok(())
+        let deleted = Vec::from_iter(results.iter().filter(|(_, it)| it.is_ok()).map(|(name, _)| name.clone()));
+        if !deleted.is_empty() {
+            operation.await_propagation(&deleted, |it| it.is_none()).await;
+        }
+        results
     }
 
     /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change.
@@ -129,7 +139,9 @@ impl Admin {
         operation.change_once(ErrorCode::InvalidPartitions, send).await?;
 
         let total = usize::try_from(total).unwrap_or(0);
-        operation.await_propagation(name, |it| it.is_some_and(|topic| topic.partitions.len() >= total)).await;
+        operation
+            .await_propagation(&[name.to_owned()], |it| it.is_some_and(|topic| topic.partitions.len() >= total))
+            .await;
         Ok(())
     }
 
