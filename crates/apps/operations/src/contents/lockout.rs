@@ -5,7 +5,7 @@ use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::access::quota::{Limit, QuotaKey, Quotas};
 
 use super::error::{Cause, Error, Result};
-use super::plan::{Action, Plan};
+use super::plan::{Action, Plan, Step};
 use crate::access::{AclChange, Caller, describe_losses, locked_out};
 use crate::failure::Failure;
 
@@ -80,10 +80,14 @@ impl Plan<'_> {
 
     /// Moves a change of the caller's password to the end, because the command cannot open connections after it.
     pub(super) fn change_own_password_last(&mut self) {
-        let Some(caller) = &self.caller else { return };
-        let own_name = caller.principal.name();
-        self.steps
-            .sort_by_key(|step| matches!(&step.action, Action::SetPassword { user, .. } if user.name == own_name));
+        let mut steps = std::mem::take(&mut self.steps);
+        steps.sort_by_key(|step| self.sets_own_password(step));
+        self.steps = steps;
+    }
+
+    pub(super) fn sets_own_password(&self, step: &Step<'_>) -> bool {
+        let Some(caller) = &self.caller else { return false };
+        step.action.password().is_some_and(|(user, _)| user.name == caller.principal.name())
     }
 
     /// Checks that the caller can safely execute the plan.

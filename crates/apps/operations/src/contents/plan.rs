@@ -24,6 +24,9 @@ use crate::failure::Failure;
 use crate::impact::Impact;
 use crate::registry::{Deletion, Registry};
 
+/// Bounds the time between two reports of progress, because each password takes milliseconds to hash.
+const PASSWORDS_PER_REQUEST: usize = 100;
+
 /// The clients of the cluster that a file is applied to.
 pub struct Target {
     pub(super) admin: Admin,
@@ -34,7 +37,7 @@ pub struct Target {
     pub(super) caller: Option<Caller>,
 }
 
-/// One request of a plan.
+/// One change of a plan.
 pub(super) enum Action<'a> {
     SetCompatibility { subject: Option<&'a str>, level: String },
     SetMode { subject: Option<String>, mode: Mode },
@@ -111,6 +114,14 @@ impl Target {
     }
 }
 
+impl Action<'_> {
+    /// Returns the user whose password this sets, and that password.
+    pub(super) fn password(&self) -> Option<(&ScramUser, &str)> {
+        let Self::SetPassword { user, password } = self else { return None };
+        Some((user, password))
+    }
+}
+
 impl<'a> Plan<'a> {
     pub(super) const fn new(path: &'a Path, input: Input, caller: Option<Caller>) -> Self {
         Self {
@@ -169,7 +180,7 @@ impl<'a> Plan<'a> {
         self.path.parent().unwrap_or(self.path).join(path)
     }
 
-    /// Returns the number of requests that [`Self::execute`] sends.
+    /// Returns the number of steps that [`Self::execute`] takes.
     #[must_use]
     pub const fn step_count(&self) -> usize {
         self.steps.len()
@@ -178,10 +189,8 @@ impl<'a> Plan<'a> {
     /// Returns the password that the plan sets for `user`, if any.
     #[must_use]
     pub fn new_password_of(&self, user: &str) -> Option<String> {
-        self.steps.iter().find_map(|step| {
-            let Action::SetPassword { user: changed, password } = &step.action else { return None };
-            (changed.name == user).then(|| password.clone())
-        })
+        let mut passwords = self.steps.iter().filter_map(|step| step.action.password());
+        passwords.find(|(changed, _)| changed.name == user).map(|(_, password)| password.to_owned())
     }
 
     /// Measures what the changed configs and the deleted topics would remove.
@@ -208,60 +217,71 @@ impl<'a> Plan<'a> {
         Ok(impacts)
     }
 
-    /// Makes the changes, and stops at the first that fails. `on_progress` receives the number of completed steps.
+    /// Makes the changes, and stops after the first request that fails. `on_progress` receives the number of completed
+    /// steps.
     ///
     /// # Errors
-    /// Names the line of the change that failed.
+    /// Names the line of the first change that failed.
     pub async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
-        for (index, Step { action, task, line }) in std::mem::take(&mut self.steps).into_iter().enumerate() {
-            if let Err(error) = self.perform(action, target).await {
-                let error = self.failed(line, &task, error);
-                let hint = "the earlier changes have been made; apply the file again to continue";
-                return Err(if index == 0 { error } else { Error { is_partial: true, ..error.hint(hint) } });
-            }
+        let steps = std::mem::take(&mut self.steps);
+        let mut done = 0;
+        for batch in self.batches(&steps) {
+            let results = match batch {
+                [step] if step.action.password().is_none() => vec![self.perform(&step.action, target).await],
+                _ => set_passwords(batch, &target.admin).await,
+            };
+            done += results.iter().filter(|result| result.is_ok()).count();
 
-            on_progress(index as u64 + 1);
+            if let Some((step, error)) = batch.iter().zip(results).find_map(|(step, it)| Some((step, it.err()?))) {
+                let error = self.failed(step.line, &step.task, error);
+                let hint = "the earlier changes have been made; apply the file again to continue";
+                return Err(if done == 0 { error } else { Error { is_partial: true, ..error.hint(hint) } });
+            }
+            on_progress(done as u64);
         }
 
         Ok(())
     }
 
-    async fn perform(&mut self, action: Action<'_>, target: &mut Target) -> Result<()> {
+    /// Groups the steps that set the passwords of others. The caller's own changes only after those have succeeded.
+    fn batches<'s>(&self, steps: &'s [Step<'a>]) -> Vec<&'s [Step<'a>]> {
+        let can_share = |step: &Step<'_>| step.action.password().is_some() && !self.sets_own_password(step);
+        let runs = steps.chunk_by(|step, next| can_share(step) && can_share(next));
+        runs.flat_map(|run| run.chunks(PASSWORDS_PER_REQUEST)).collect()
+    }
+
+    async fn perform(&mut self, action: &Action<'_>, target: &mut Target) -> Result<()> {
         let admin = target.admin.clone();
         match action {
             Action::SetCompatibility { subject, level } => {
-                target.registry()?.set_compatibility(subject, &level).await?;
+                target.registry()?.set_compatibility(*subject, level).await?;
             }
             Action::SetMode { subject, mode } => mode.set(target.registry()?, subject.as_deref()).await?,
             Action::RegisterSchema(registration) => {
                 let id = registration.execute(target.registry()?).await?;
-                let Registration { subject, definition, .. } = &registration;
+                let Registration { subject, definition, .. } = registration;
                 if let Some(encoder) = self.encoders.get_mut(subject).filter(|it| it.text == definition.text) {
                     encoder.id = id;
                 }
             }
             Action::DeleteSubject(deletion) => deletion.execute(target.registry()?).await?,
-            Action::AlterConfigs { resource, values, .. } => admin.alter_configs(&resource, &values).await?,
-            Action::CreateTopic(topic) => _ = admin.create_topic(topic).await?,
+            Action::AlterConfigs { resource, values, .. } => admin.alter_configs(resource, values).await?,
+            Action::CreateTopic(topic) => _ = admin.create_topic(topic.clone()).await?,
             Action::ProduceRecords(topic) => {
                 let producer = target.producer.as_ref().expect("a file with records has a producer");
                 let result = records::produce(topic, producer, &self.encoders).await;
                 result.map_err(|error| error.hint(records::refill_hint(&topic.name)))?;
             }
-            Action::AddPartitions { topic, total, .. } => admin.create_partitions(topic, total).await?,
-            Action::DeleteTopic(name) => admin.delete_topic(&name).await?,
-            Action::SetPassword { user, password } => {
-                for (mechanism, iterations) in user.credentials {
-                    admin.set_password(&user.name, &[mechanism], &password, iterations).await?;
-                }
-            }
+            Action::AddPartitions { topic, total, .. } => admin.create_partitions(topic, *total).await?,
+            Action::DeleteTopic(name) => admin.delete_topic(name).await?,
+            Action::SetPassword { .. } => unreachable!("passwords are set in batches"),
             Action::DeleteUser(user) => {
-                for (mechanism, _) in user.credentials {
-                    admin.delete_credential(&user.name, mechanism).await?;
+                for (mechanism, _) in &user.credentials {
+                    admin.delete_credential(&user.name, *mechanism).await?;
                 }
             }
-            Action::AlterQuotas { entity, values } => admin.alter_quotas(&entity, &values).await?,
-            Action::CreateAcls(acls) => admin.create_acls(&acls).await?,
+            Action::AlterQuotas { entity, values } => admin.alter_quotas(entity, values).await?,
+            Action::CreateAcls(acls) => admin.create_acls(acls).await?,
             Action::DeleteAcls(acls) => _ = admin.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await?,
         }
 
@@ -278,4 +298,16 @@ impl<'a> Plan<'a> {
         };
         self.differences.iter().any(|it| it.new_value.is_none()) || self.steps.iter().any(is_final)
     }
+}
+
+/// Returns the result of each step. All of them must set a password.
+async fn set_passwords(steps: &[Step<'_>], admin: &Admin) -> Vec<Result<()>> {
+    let mut changes = Vec::new();
+    for step in steps {
+        let (user, password) = step.action.password().expect("a batch has only passwords");
+        changes.push((user.clone(), password.to_owned()));
+    }
+
+    let results = admin.set_passwords(changes.clone()).await;
+    changes.iter().map(|(user, _)| results[&user.name].clone().map_err(Error::from)).collect()
 }

@@ -1,5 +1,10 @@
 //! The SCRAM credentials of users (KIP-554).
 
+use std::collections::BTreeMap;
+use std::num::NonZero;
+use std::thread::available_parallelism;
+
+use futures_util::{StreamExt as _, stream};
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
@@ -9,9 +14,10 @@ use ottla_protocol::messages::alter_user_scram_credentials_request::{
 use ottla_protocol::messages::describe_user_scram_credentials_request::UserName;
 use ottla_protocol::messages::describe_user_scram_credentials_response::DescribeUserScramCredentialsResult;
 use ottla_protocol::messages::{AlterUserScramCredentialsRequest, DescribeUserScramCredentialsRequest};
+use tokio::task::spawn_blocking;
 
 use super::Admin;
-use super::operation::{Operation, omitted};
+use super::operation::{Operation, Results};
 use crate::{Error, Result};
 
 /// A user who has SCRAM credentials.
@@ -56,31 +62,42 @@ impl Admin {
         password: &str,
         iterations: u32,
     ) -> Result<()> {
-        if password.is_empty() {
-            return Err(Error::InvalidArgument("the password must not be empty".into()));
-        }
-        if !ITERATIONS.contains(&iterations) {
-            let (least, most) = ITERATIONS.into_inner();
-            return Err(Error::InvalidArgument(format!("the iteration count must be from {least} to {most}")));
+        let credentials = mechanisms.iter().map(|mechanism| (*mechanism, iterations)).collect();
+        let change = (ScramUser { name: user.to_owned(), credentials }, password.to_owned());
+        self.set_passwords(vec![change]).await.remove(user).expect("each user has a result")
+    }
+
+    /// Like [`Self::set_password`], for distinct users with their passwords. They share one request per mechanism.
+    pub async fn set_passwords(&self, changes: Vec<(ScramUser, String)>) -> Results<String, ()> {
+        let mut results = Results::new();
+        let mut upsertions = Vec::new();
+
+        // Hashing is slow by design. It comes first, so that the requests for a user follow each other closely.
+        let hash = |(user, password): (ScramUser, String)| {
+            spawn_blocking(move || (user.name.clone(), hash_password(&user, &password)))
+        };
+        let mut hashed = stream::iter(changes).map(hash).buffered(available_parallelism().map_or(1, NonZero::get));
+        while let Some(joined) = hashed.next().await {
+            let (name, credentials) = joined.expect("hashing does not panic");
+            results.insert(name, credentials.map(|credentials| upsertions.extend(credentials)));
         }
 
         let operation = self.operation("setting the password");
-        for mechanism in mechanisms {
-            let salt = ottla_sasl::random_salt();
-            let upsertion = ScramCredentialUpsertion {
-                name: user.into(),
-                mechanism: mechanism.code(),
-                iterations: iterations.cast_signed(),
-                salted_password: mechanism.salted_password(password.as_bytes(), &salt, iterations).into(),
-                salt: salt.into(),
-                ..Default::default()
+        for mechanism in ScramMechanism::ALL {
+            let mut due = BTreeMap::new();
+            for upsertion in &upsertions {
+                if upsertion.mechanism == mechanism.code() && results[&upsertion.name].is_ok() {
+                    due.insert(upsertion.name.clone(), upsertion);
+                }
+            }
+
+            let send = |target, names: Vec<String>| {
+                let upsertions = names.iter().map(|name| due[name].clone()).collect();
+                alter(operation, target, AlterUserScramCredentialsRequest { upsertions, ..Default::default() })
             };
-
-            let request = AlterUserScramCredentialsRequest { upsertions: vec![upsertion], ..Default::default() };
-            operation.retry(|_| alter(operation, Target::Any, request.clone())).await?;
+            results.extend(operation.items_on_controller(Vec::from_iter(due.keys().cloned()), send).await);
         }
-
-        Ok(())
+        results
     }
 
     /// Deletes a user's credential for one mechanism.
@@ -91,13 +108,45 @@ impl Admin {
         let operation = self.operation("deleting the credential");
         let deletion = ScramCredentialDeletion { name: user.into(), mechanism: mechanism.code(), ..Default::default() };
         let request = AlterUserScramCredentialsRequest { deletions: vec![deletion], ..Default::default() };
-        operation.change_once(ErrorCode::ResourceNotFound, |target| alter(operation, target, request.clone())).await
+        let send = |target, _| alter(operation, target, request.clone());
+        let mut results = operation.change_each_once(ErrorCode::ResourceNotFound, [user.to_owned()], send).await;
+        results.remove(user).expect("each user has a result")
     }
 }
 
-async fn alter(operation: Operation<'_>, target: Target, request: AlterUserScramCredentialsRequest) -> Result<()> {
-    let result = operation.call(target, request).await?.results.pop().ok_or_else(omitted)?;
-    Error::check(result.error_code, result.error_message.as_deref())
+/// Returns each credential of `user`, with a new salt.
+fn hash_password(user: &ScramUser, password: &str) -> Result<Vec<ScramCredentialUpsertion>> {
+    if password.is_empty() {
+        return Err(Error::InvalidArgument("the password must not be empty".into()));
+    }
+
+    let mut upsertions = Vec::new();
+    for &(mechanism, iterations) in &user.credentials {
+        if !ITERATIONS.contains(&iterations) {
+            let (least, most) = ITERATIONS.into_inner();
+            return Err(Error::InvalidArgument(format!("the iteration count must be from {least} to {most}")));
+        }
+
+        let salt = ottla_sasl::random_salt();
+        upsertions.push(ScramCredentialUpsertion {
+            name: user.name.clone(),
+            mechanism: mechanism.code(),
+            iterations: iterations.cast_signed(),
+            salted_password: mechanism.salted_password(password.as_bytes(), &salt, iterations).into(),
+            salt: salt.into(),
+            ..Default::default()
+        });
+    }
+    Ok(upsertions)
+}
+
+async fn alter(
+    operation: Operation<'_>,
+    target: Target,
+    request: AlterUserScramCredentialsRequest,
+) -> Result<Results<String, ()>> {
+    let results = operation.call(target, request).await?.results.into_iter();
+    Ok(results.map(|it| (it.user, Error::check(it.error_code, it.error_message.as_deref()))).collect())
 }
 
 /// Converts one user's result, omitting the credentials of mechanisms that this client does not know.
