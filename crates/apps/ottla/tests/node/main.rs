@@ -43,6 +43,7 @@ mod quorum;
 mod reference;
 mod registry;
 mod remote_storage;
+mod request_counts;
 mod resets;
 mod secure;
 mod security;
