@@ -6,8 +6,7 @@
     bench/run workloads --brokers ottla,sink-append       compare with a minimal broker
     bench/run workloads --brokers ottla-3,kafka-3         three nodes, replication factor 3
 
-A cell is a workload with fixed parameters. Brokers alternate (A B B A ...), and each round uses new topics. Ratios are
-relative to the first broker.
+A cell is a workload with fixed parameters. Brokers alternate (A B B A ...). Ratios are relative to the first broker.
 
 Requires a C compiler, librdkafka's headers (Debian: librdkafka-dev), kcat, Go, Java and Maven.
 """

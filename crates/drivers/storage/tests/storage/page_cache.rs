@@ -9,8 +9,9 @@ use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use crate::support::*;
 
-const VALUE_BYTES: usize = 300_000;
-const BATCHES: i64 = 160;
+/// Small enough for the journal.
+const VALUE_BYTES: usize = 100_000;
+const BATCHES: i64 = 480;
 const ATTEMPTS: usize = 5;
 
 /// The bytes that were read directly from segment files, and how many of them were in the page cache.
@@ -64,7 +65,7 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
 fn recent_writes_are_served_from_the_page_cache() {
     // Without flushes, all data is in the segment files. With flushes, appends go to the journal, and only the data
     // that no longer fits there is certain to be in the segment files.
-    for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 160), (Some(1), VALUE_BYTES)] {
+    for (flush_messages, min_file_bytes) in [(None, VALUE_BYTES * 480), (Some(1), VALUE_BYTES)] {
         // Try several times, because the kernel may evict any clean page at any time. If the storage layer bypassed the
         // cache or dropped written pages, most of the log would be uncached in every attempt.
         let is_cached = (0..ATTEMPTS).any(|_| {
