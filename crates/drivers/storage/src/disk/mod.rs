@@ -171,6 +171,9 @@ pub trait DiskFile: Any + fmt::Debug + Send + Sync {
     /// preallocation.
     fn reserve(&self, len_bytes: u64) -> io::Result<()>;
 
+    /// Asks the file system to overwrite this file in place, so that this needs no free space. The file must be empty.
+    fn disable_copy_on_write(&self) {}
+
     /// Makes the content and length durable.
     fn sync_data(&self) -> io::Result<()>;
 

@@ -6,10 +6,12 @@
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
-pub(super) use linux::{bypass_cache, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback};
+pub(super) use linux::{
+    bypass_cache, disable_copy_on_write, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback,
+};
 #[cfg(any(not(target_os = "linux"), ottla_portable))]
 pub(super) use portable::{
-    bypass_cache, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback,
+    bypass_cache, disable_copy_on_write, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback,
 };
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
@@ -19,7 +21,9 @@ mod linux {
     use std::ops::Range;
     use std::os::fd::AsRawFd as _;
 
-    use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, fcntl_setfl};
+    use rustix::fs::{
+        Advice, FallocateFlags, IFlags, OFlags, fadvise, fallocate, fcntl_setfl, ioctl_getflags, ioctl_setflags,
+    };
     use rustix::io::Errno;
 
     /// Locks a file exclusively until it is closed. Fails with `WouldBlock` if it is locked.
@@ -43,6 +47,13 @@ mod linux {
     /// Switches a file to direct I/O. Returns `false` if the file system does not support that.
     pub(in crate::disk) fn bypass_cache(file: &File) -> bool {
         fcntl_setfl(file, OFlags::DIRECT).is_ok()
+    }
+
+    /// Like `chattr +C`. Only btrfs has that flag, and the other file systems reject it.
+    pub(in crate::disk) fn disable_copy_on_write(file: &File) {
+        if let Ok(flags) = ioctl_getflags(file) {
+            let _ = ioctl_setflags(file, flags | IFlags::NOCOW);
+        }
     }
 
     /// Doubles the kernel's read-ahead for sequential reads of this file. Random reads stay small.
@@ -92,6 +103,9 @@ mod portable {
     pub(in crate::disk) const fn bypass_cache(_file: &File) -> bool {
         false
     }
+
+    #[cfg(any(not(target_os = "linux"), ottla_portable))]
+    pub(in crate::disk) const fn disable_copy_on_write(_file: &File) {}
 
     #[cfg(any(not(target_os = "linux"), ottla_portable))]
     pub(in crate::disk) const fn read_further_ahead(_file: &File) {}

@@ -202,6 +202,10 @@ impl DiskFile for RealFile {
         platform::preallocate(&self.file, len_bytes)
     }
 
+    fn disable_copy_on_write(&self) {
+        platform::disable_copy_on_write(&self.file);
+    }
+
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()
     }

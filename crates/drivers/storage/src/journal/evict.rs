@@ -113,6 +113,7 @@ impl Journal {
         };
 
         if let Lifecycle::Ready(journal) = &state.lifecycle {
+            journal.write_staged()?;
             self.sync(&**journal)?;
             journal.write_at(self.layout().start(area), &[IoSlice::new(&[0; ENTRY_MAGIC.len()])])?;
             self.sync(&**journal)?;

@@ -358,11 +358,19 @@ impl Journal {
     }
 
     /// Makes the entries up to `last` durable. Skips the fsync if an earlier one has covered them.
+    ///
+    /// # Errors
+    /// A disk-full error is from the write that precedes the fsync, so the call may be repeated after it.
     pub(crate) fn flush(&self, last: EntryNumber) -> io::Result<()> {
         if last == EntryNumber::NONE {
             return Ok(());
         }
-        self.entries.persist_up_to(last.0, || self.file().map_or(Ok(()), |journal| self.sync(&*journal)))
+
+        self.entries.persist_up_to(last.0, || {
+            let Some(journal) = self.file() else { return Ok(()) };
+            journal.write_staged()?;
+            self.sync(&*journal)
+        })
     }
 
     /// Drains a file and durably invalidates its entries, before the file is truncated, renamed or removed.
@@ -435,6 +443,7 @@ impl Journal {
         let tmp_path = self.log_dir.join(TMP_NAME);
         let final_path = self.log_dir.join(NAME);
         let file = self.disk.open(&tmp_path, FileMode::CreateEmpty)?;
+        file.disable_copy_on_write();
         file.reserve(end)?;
 
         let zeros = vec![0; FILL_BYTES.min(self.config.area_bytes) as usize];

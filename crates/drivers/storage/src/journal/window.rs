@@ -119,8 +119,8 @@ impl DiskFile for Window {
         self.file.reserve(len_bytes)
     }
 
+    /// Leaves out the staged bytes. A failure to write those can be retried, and a failed fsync cannot.
     fn sync_data(&self) -> io::Result<()> {
-        self.write_staged()?;
         self.file.sync_data()
     }
 

@@ -77,8 +77,8 @@ struct SyncedSegments {
 }
 
 impl BegunFlush<'_> {
-    /// Returns the recovery point.
-    pub(crate) fn finish(self) -> Result<Offset, StorageError> {
+    /// Returns the recovery point. May be repeated if the disk was too full to write the journal.
+    pub(crate) fn finish(&self) -> Result<Offset, StorageError> {
         if let Some(synced) = self.synced {
             self.log.complete_flush(synced)?;
         }
@@ -91,7 +91,7 @@ impl BegunFlush<'_> {
 impl Log {
     /// Flushes the log to its end, unless everything below `up_to` is already durable. Returns the recovery point.
     ///
-    /// A failed flush is never reported as a disk-full error, because callers may retry after that error and a flush
+    /// A failed fsync is never reported as a disk-full error, because callers may retry after that error and an fsync
     /// cannot be retried safely.
     pub(crate) fn flush(&self, up_to: Offset) -> Result<Offset, StorageError> {
         self.begin_flush(up_to)?.finish()

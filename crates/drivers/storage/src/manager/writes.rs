@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{
-    AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogWrite, StorageError, is_group_topic,
+    AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogWrite, StorageError, StorageErrorKind, is_group_topic,
 };
 
 use super::log_dir::LogDir;
@@ -25,7 +25,7 @@ impl LogManager {
     ///
     /// # Errors
     /// On error, none of the batches becomes readable, although after an I/O error recovery may find some of them on
-    /// disk. After [`StorageErrorKind::Full`](ottla_protocol::log::StorageErrorKind::Full), every append fails with
+    /// disk. After [`StorageErrorKind::Full`], every append fails with
     /// the same error until the caller learns the log end offset, by calling [`LogManager::open`] again or by
     /// truncating the log. This stops appends that are already in flight from leaving a hole.
     pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
@@ -93,13 +93,23 @@ impl LogManager {
         log.append(write)
     }
 
-    /// Writes the staged appends, which their logs can no longer take back. A copy-on-write file system needs space
-    /// even to overwrite the journal, so the reserve may have to provide that. Later appends then find it short.
     fn write_journal(&self, log_dir: &LogDir) -> Result<(), StorageError> {
         log_dir.check_online()?;
 
         let write = || log_dir.journal.write_staged().context("write to the journal in", &log_dir.path);
-        self.with_reserve(log_dir, Share::Half, write).map_err(|error| self.handle_error(log_dir, failed_midway(error)))
+        self.with_space_for_staged(log_dir, write).map_err(|error| self.handle_error(log_dir, error))
+    }
+
+    /// Runs a job that writes staged appends, which their logs can no longer take back. A copy-on-write file system
+    /// needs space even to overwrite the journal, so the reserve may have to provide that. Later appends then find it
+    /// short.
+    fn with_space_for_staged<T>(
+        &self,
+        log_dir: &LogDir,
+        job: impl Fn() -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let result = self.with_reserve(log_dir, Share::Half, job);
+        result.map_err(|error| if error.kind == StorageErrorKind::Full { failed_midway(error) } else { error })
     }
 
     /// Makes everything below `up_to` durable. The report may cover more. Appends and reads run concurrently.
@@ -107,7 +117,11 @@ impl LogManager {
     /// # Errors
     /// A failed fsync takes the log directory offline, because a retry could falsely succeed.
     pub fn flush(&self, log: LogId, up_to: Offset) -> Result<FlushReport, StorageError> {
-        self.modify_log(log, |_, log| Ok(FlushReport { up_to: log.flush(up_to)? }))
+        self.modify_log(log, |log_dir, log| self.finish_flush(log_dir, &log.begin_flush(up_to)?))
+    }
+
+    fn finish_flush(&self, log_dir: &LogDir, begun: &BegunFlush<'_>) -> Result<FlushReport, StorageError> {
+        Ok(FlushReport { up_to: self.with_space_for_staged(log_dir, || begun.finish())? })
     }
 
     /// Like [`Self::flush`] for each log, but syncs the journal only once, even if appends keep arriving.
@@ -122,23 +136,23 @@ impl LogManager {
 
         let mut reports = Vec::with_capacity(requests.len());
         for (begun, &(log, up_to)) in begun.into_iter().zip(requests) {
-            let result = begun.and_then(|(entry, begun)| self.finish_flush(entry, begun));
+            let result = begun.and_then(|(entry, begun)| self.finish_shared_flush(entry, begun));
             reports.push(DiskReport::Flushed(log, result.unwrap_or_else(|| self.flush(log, up_to))));
         }
         reports
     }
 
     /// Returns `None` if the flush must be repeated, because the log has moved to another log directory.
-    fn finish_flush(
+    fn finish_shared_flush(
         &self,
         (log_dir, log): &LogEntry,
         begun: Result<BegunFlush<'_>, StorageError>,
     ) -> Option<Result<FlushReport, StorageError>> {
-        let result = begun.and_then(BegunFlush::finish);
+        let result = begun.and_then(|begun| self.finish_flush(log_dir, &begun));
         self.track_modification(log);
 
         match result {
-            Ok(up_to) => Some(Ok(FlushReport { up_to })),
+            Ok(report) => Some(Ok(report)),
             Err(_) if log.has_moved() => None,
             Err(error) => Some(Err(self.handle_log_error(log_dir, log, error))),
         }

@@ -3,7 +3,7 @@
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogConfig, LogId, LogWrite, StorageErrorKind};
-use ottla_storage::{CrashKind, FaultPlan, JournalConfig, LogManager, MemDisk, Operation};
+use ottla_storage::{CrashKind, Disk as _, FaultPlan, JournalConfig, LogManager, LogManagerConfig, MemDisk, Operation};
 
 use crate::support::*;
 
@@ -129,6 +129,30 @@ fn a_failed_write_of_the_journal_fails_all_appends_that_shared_it() {
             assert_eq!(error.kind, StorageErrorKind::Io);
         }
         assert!(!node.describe_log_dirs()[0].is_online);
+    }
+}
+
+/// On a copy-on-write file system, overwriting the journal needs space. A flush may get to the staged bytes first.
+#[test]
+fn the_reserve_is_released_for_staged_appends_whichever_job_writes_them() {
+    for is_flushed in [false, true] {
+        let disk = MemDisk::new(1);
+        let harness = Harness::on(&disk);
+        let config = LogManagerConfig { journal: JOURNAL, reserve_bytes: 1 << 20, ..harness.manager_config(&["d0"]) };
+        let node = LogManager::start(harness.disk.clone(), config, &mut ids()).unwrap();
+        open(&node, flush_config());
+        append(&node, vec![large(0, 10)]).unwrap();
+
+        let reserve_bytes = || disk.file_len(&harness.root.join("d0/ottla.reserve")).unwrap();
+        let before = reserve_bytes();
+        disk.set_faults(FaultPlan { full: vec![(Operation::Write, "journal".to_owned())], ..FaultPlan::default() });
+
+        let mut jobs = vec![DiskJob::Append(LogWrite::new(LOG, vec![large(1, 10)], Timestamp::new(1)))];
+        if is_flushed {
+            jobs.push(DiskJob::Flush(LOG, at(2)));
+        }
+        node.execute_all(jobs);
+        assert!(reserve_bytes() < before, "with a flush: {is_flushed}");
     }
 }
 
