@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use clap::Args;
 use ottla_client::TopicPartition;
-use ottla_mirror::{Comparison, Phase};
+use ottla_mirror::{Comparison, Difference, Phase};
 use ottla_operations::text::{abbreviate, plural};
 use serde::Serialize;
 
@@ -42,9 +42,11 @@ pub(super) async fn run(args: VerifyArgs, cx: &Context) -> Result<()> {
     source.check(&admin).await?;
 
     driver.show_progress("Comparing");
-    let topics = by_topic(ottla_mirror::verify(&driver, &args.name).await?);
+    let comparisons = ottla_mirror::verify(&driver, &args.name).await?;
     driver.hide_progress();
 
+    let remedy = remedy(status.phase == Phase::Promoted, comparisons.values());
+    let topics = by_topic(comparisons);
     let differences = Vec::from_iter(topics.iter().flat_map(|topic| topic.differences.clone()));
     let mut report = Report::new("MirrorComparison", &topics);
     if status.phase != Phase::Promoted {
@@ -61,11 +63,17 @@ pub(super) async fn run(args: VerifyArgs, cx: &Context) -> Result<()> {
     }
     let error =
         Error::new(Exit::CheckFailed, format!("the source differs in {}", plural(differences.len(), "partition")));
-    Err(error.why(abbreviate(&differences)).hint(if status.phase == Phase::Promoted {
+    Err(error.why(abbreviate(&differences)).hint(remedy))
+}
+
+fn remedy<'a>(is_promoted: bool, mut comparisons: impl Iterator<Item = &'a Comparison>) -> &'static str {
+    if is_promoted {
         "find the application that still writes to the source, and move those records with `ottla consume` and `ottla produce`"
+    } else if comparisons.any(|comparison| comparison.difference == Some(Difference::NoSource)) {
+        "keep the copies that the source no longer lists, and find out whether they were deleted there or are hidden by an ACL"
     } else {
         "to copy a topic again, delete it in the destination with `ottla topic delete`"
-    }))
+    }
 }
 
 fn by_topic(comparisons: BTreeMap<TopicPartition, Comparison>) -> Vec<TopicComparison> {
@@ -93,4 +101,20 @@ fn row(topic: &TopicComparison) -> [Cell; 5] {
         Cell::count(topic.lag),
         result,
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::Offset;
+
+    use super::*;
+
+    #[test]
+    fn a_deletion_is_advised_only_if_the_source_has_every_topic() {
+        let with = |difference| Comparison { difference: Some(difference), ..Comparison::default() };
+        let comparisons = [with(Difference::Unequal(Offset::ZERO)), with(Difference::NoSource)];
+
+        assert!(remedy(false, comparisons[..1].iter()).contains("topic delete"));
+        assert!(!remedy(false, comparisons.iter()).contains("topic delete"));
+    }
 }
