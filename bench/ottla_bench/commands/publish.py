@@ -28,7 +28,7 @@ SAMPLES = paths.ROOT / "bench" / "results" / "samples.json"
 PAGE = paths.ROOT / "docs" / "reference" / "performance.md"
 CHART = paths.ROOT / "docs" / "images" / "performance.svg"
 GENERATED = re.compile(r"(?<=<!-- Written by `bench/run publish`\. -->\n).*(?=<!-- End of the results\. -->)", re.S)
-METHOD = {"rounds": 3, "seconds": 3, "fresh": True}
+METHOD = {"rounds": 3, "seconds": 2.5, "fresh": True}
 # By the number of nodes. Three JVMs share the cores while they compile their code.
 WARMUP_S = {1: 150, 3: 300}
 # The sizes that the disk's limit is measured with.
@@ -39,13 +39,11 @@ LARGE_FLUSH_BYTES = 4 * MIB
 @dataclasses.dataclass(frozen=True)
 class Measure:
     metric: str
-    # Formats the metric, after it has been multiplied by `scale`.
     template: str
-    scale: float = 1
     is_rate: bool = False
 
     def show(self, value):
-        return self.template.format(value * self.scale)
+        return self.template.format(value)
 
     def cost_ratio(self, value, reference):
         """Returns a ratio that is below 1 if `value` is the better one."""
@@ -82,8 +80,6 @@ BYTES = Measure("mib_per_s", "{:,.0f} MiB/s", is_rate=True), Measure("broker_cpu
 REQUESTS = Measure("requests_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_request", "{:,.0f} µs")
 READS = Measure("reads_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_read", "{:.0f} µs")
 COMMITS = Measure("commits_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_commit", "{:,.0f} µs")
-P99 = Measure("p99_us", "p99 of {:.1f} ms", scale=0.001)
-CPU_PER_RECORD = Measure("broker_cpu_us_per_record", "{:.0f} µs")
 
 # The first cell of each cluster gets the long warm-up, and the cells with many requests warm the JVM up for the others.
 WRITE_ROWS = [
@@ -96,12 +92,11 @@ WRITE_ROWS = [
     Row("1 KiB records from librdkafka", "produce-1KiB", *BYTES),
     Row("Offset commits of 16 consumers", "commits-16", *COMMITS),
     Row("Transactions of 16 producers", "transactions-16", *COMMITS),
-    Row("50 consumers wait for each record", "fan-out-50", P99, CPU_PER_RECORD),
     Row("Three nodes: 16 producers", "writes-16", *REQUESTS, nodes=3),
     Row("Three nodes: 256 producers", "writes-256", *REQUESTS, nodes=3),
     Row("Three nodes: one producer", "writes-1", *REQUESTS, nodes=3),
-    Row("Three nodes: transactions of 16 producers", "transactions-16", *COMMITS, nodes=3),
     Row("Three nodes: batches of 1 MB", "writes-1MB", *BYTES, nodes=3),
+    Row("Three nodes: transactions of 16 producers", "transactions-16", *COMMITS, nodes=3),
 ]
 READ_ROWS = [
     Row("Read a backlog with librdkafka", "backlog-librdkafka", *BYTES, sink="sink-verify"),

@@ -65,9 +65,7 @@ def all_cells():
     for thousands in (1, 10, 50):
         cells[f"latency-{thousands}k"] = steady(records.latency, rate=1000 * thousands)
     for label, shape in writes.SHAPES.items():
-        # Rounds of larger requests would fill the disk together.
-        kind = shared if shape.records_per_batch == 1 else steady
-        cells[f"writes-{label}"] = kind(writes.measure, shape=shape)
+        cells[f"writes-{label}"] = shared(writes.measure, shape=shape)
     cells["commits-16"] = shared(groups.single_members, mode="commits", groups=16, warmup=0)
     cells["durable-beside"] = steady(records.durable_beside)
     cells["transactions-1"] = shared(records.transactions, producers=1, records=1)

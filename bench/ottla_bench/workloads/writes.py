@@ -18,6 +18,8 @@ from ..machine import WORK_DIR
 from ..units import GIB, MIB
 
 TOPIC = "bench"
+# The rounds share a topic until it has this size.
+MAX_SHARED_BYTES = 10 * GIB
 PRODUCE_V3 = struct.pack(">hhi", 0, 3, 1) + string("replay")
 
 
@@ -48,6 +50,8 @@ SHAPES = {
 
 
 def measure(broker: Broker | Cluster, seconds: float, shape: Shape) -> dict[str, float]:
+    if broker.log_bytes(TOPIC) > MAX_SHARED_BYTES:
+        broker.delete_topics()
     if TOPIC not in broker.topics:
         broker.create_topic(TOPIC, shape.partitions)
     nodes = broker.nodes if isinstance(broker, Cluster) else [broker]

@@ -3,8 +3,8 @@
 //! Some appends must be flushed immediately. Without the journal, they would need one fsync per partition, and each
 //! fsync would also have to persist the segment file's new length. Such appends go to one preallocated circular file
 //! instead, so that one fsync covers all partitions. The data is later drained, that is, copied into the segments in
-//! large blocks. All other appends go directly to their segments, and so do large ones, which would take longer to write
-//! twice than to flush on their own.
+//! large blocks. All other appends go directly to their segments, and so do large ones, which would take longer to
+//! write twice than to flush on their own.
 //!
 //! Callers see an ordinary file ([`JournaledFile`]) that keeps the guarantees of [`DiskFile`], except that an append
 //! survives a crash of the process only after [`Journal::write_staged`]. After a crash, [`Journal::start`] replays the
