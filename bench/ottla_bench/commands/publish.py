@@ -1,4 +1,4 @@
-"""Measures the results in docs/reference/performance.md, with one release build in one run. Takes about 35 minutes.
+"""Measures the results in docs/reference/performance.md, with one release build in one run. Takes about 40 minutes.
 
     bench/run publish           measure, and replace the table, the chart and bench/results/samples.json
     bench/run publish --render  only draw the table and the chart again from those samples
@@ -30,7 +30,7 @@ CHART = paths.ROOT / "docs" / "images" / "performance.svg"
 GENERATED = re.compile(r"(?<=<!-- Written by `bench/run publish`\. -->\n).*(?=<!-- End of the results\. -->)", re.S)
 METHOD = {"rounds": 3, "seconds": 2.5, "fresh": True}
 # By the number of nodes. Three JVMs share the cores while they compile their code.
-WARMUP_S = {1: 150, 3: 300}
+WARMUP_S = {1: 150, 3: 180}
 # The sizes that the disk's limit is measured with.
 SMALL_FLUSH_BYTES = 4096
 LARGE_FLUSH_BYTES = 4 * MIB
@@ -78,7 +78,6 @@ class Row:
 
 BYTES = Measure("mib_per_s", "{:,.0f} MiB/s", is_rate=True), Measure("broker_cpu_s_per_gib", "{:.2f} s/GiB")
 REQUESTS = Measure("requests_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_request", "{:,.0f} µs")
-READS = Measure("reads_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_read", "{:.0f} µs")
 COMMITS = Measure("commits_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_commit", "{:,.0f} µs")
 
 # The first cell of each cluster gets the long warm-up, and the cells with many requests warm the JVM up for the others.
@@ -95,15 +94,12 @@ WRITE_ROWS = [
     Row("Three nodes: 16 producers", "writes-16", *REQUESTS, nodes=3),
     Row("Three nodes: 256 producers", "writes-256", *REQUESTS, nodes=3),
     Row("Three nodes: one producer", "writes-1", *REQUESTS, nodes=3),
-    Row("Three nodes: batches of 1 MB", "writes-1MB", *BYTES, nodes=3),
-    Row("Three nodes: transactions of 16 producers", "transactions-16", *COMMITS, nodes=3),
 ]
 READ_ROWS = [
     Row("Read a backlog with librdkafka", "backlog-librdkafka", *BYTES, sink="sink-verify"),
     Row("Read a backlog from memory", "backlog-cached", *BYTES, sink="sink-verify"),
     Row("Read a backlog from disk", "backlog-disk", *BYTES, sink="sink-verify"),
     Row("Read a backlog of 2 KB batches", "backlog-small-batches", *BYTES, sink="sink-verify"),
-    Row("Read 1 MiB at random offsets", "seek", *READS, sink="sink-verify"),
 ]
 ROWS = [*WRITE_ROWS, *READ_ROWS]
 # This row has no CPU figure, and the JVM is necessarily cold.
