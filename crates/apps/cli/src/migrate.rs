@@ -56,8 +56,8 @@ fn report(assessment: &Assessment) -> Report {
 
     let steps = Vec::from_iter((1..).zip(&assessment.plan.steps).map(|(number, step)| format!("  {number}. {step}")));
     let title = match assessment.plan.method {
-        Method::Takeover => "Steps, one node at a time (see docs/operate/migrate.md)",
-        Method::Mirror => "Steps to copy the data instead (see docs/operate/mirror.md)",
+        Method::Takeover => "Steps, one node at a time (see `ottla docs operate/migrate`)",
+        Method::Mirror => "Steps to copy the data instead (see `ottla docs operate/mirror`)",
     };
 
     let sections = [
@@ -77,7 +77,8 @@ fn report(assessment: &Assessment) -> Report {
 
     report.text(
         "Monitoring: Ottla has no JMX, so alerts on kafka_* metrics would never fire again. Before the first step, \
-         add deploy/monitoring/kafka-names.yml to the rules of Prometheus (see docs/reference/monitoring.md).",
+         add the output of `ottla docs deploy/monitoring/kafka-names.yml` to the rules of Prometheus (see \
+         `ottla docs reference/monitoring`).",
     )
 }
 

@@ -110,7 +110,7 @@ impl Risk {
         match self {
             Self::NoAuthentication => {
                 "INSECURE: these ports are reachable from other machines and have no authentication; anyone who can \
-                 connect is let in. Start with --secure, or see docs/operate/security.md"
+                 connect is let in. Start with --secure, or see `ottla docs operate/security`"
             }
             Self::NoAuthorizer => {
                 "INSECURE: there is no authorizer, so every user who can log in to these ports has full access. Set \

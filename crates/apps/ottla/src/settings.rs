@@ -184,7 +184,7 @@ fn check_zookeeper(sources: &Sources) -> Result<(), Vec<String>> {
         Some(zookeeper) => Err(vec![format!(
             "{}: Ottla does not use ZooKeeper, so this broker would form a cluster of its own. If it is the only \
              broker, remove zookeeper.connect. Otherwise set controller.quorum.voters on every node \
-             (docs/reference/migration.md#replace-a-zookeeper-setup)",
+             (see `ottla docs reference/migration#replace-a-zookeeper-setup`)",
             zookeeper.origin
         )]),
     }

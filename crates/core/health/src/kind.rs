@@ -172,10 +172,10 @@ pub enum Area {
 }
 
 impl Kind {
-    /// Returns the address of the kind's section in the documentation.
+    /// Returns the command that prints the kind's section of the manual.
     #[must_use]
-    pub fn docs_url(self) -> String {
-        format!("{}/blob/main/docs/troubleshoot/problems.md#{}", env!("CARGO_PKG_REPOSITORY"), self.name())
+    pub fn docs_command(self) -> String {
+        format!("ottla docs troubleshoot/problems#{}", self.name())
     }
 }
 

@@ -14,7 +14,7 @@ use crate::subject::Subject;
 /// Something that is wrong or risky, and what to do about it. Its texts can contain names that clients have chosen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Problem {
-    /// The kind, which has a section in `docs/troubleshoot/problems.md`.
+    /// The kind, which has a section in `ottla docs troubleshoot/problems`.
     pub kind: Kind,
     /// The area of the kind.
     pub area: Area,

@@ -159,7 +159,7 @@ fn report(plan: &Plan, schemas: String) -> Report {
             ("Replicas", Cell::count(plan.replication_factor)),
             ("Groups", groups.into()),
             ("Schemas", schemas.into()),
-            ("Not copied", "ACLs, users and quotas; see docs/operate/mirror.md".into()),
+            ("Not copied", "ACLs, users and quotas; see `ottla docs operate/mirror`".into()),
         ],
     )
 }

@@ -10,7 +10,7 @@ pub(crate) fn explain_problems(problems: &[Problem]) -> Vec<String> {
     first_of_each_kind(problems, explain_with_effects).join(&String::new())
 }
 
-/// Returns the lines of a problem's sentence, remedy and documentation link. Each command has a line of its own, so
+/// Returns the lines of a problem's sentence, remedy and section of the manual. Each command has a line of its own, so
 /// that it can be copied.
 pub(crate) fn explain_problem(problem: &Problem) -> Vec<String> {
     let mut lines = vec![headline(problem)];
@@ -20,7 +20,7 @@ pub(crate) fn explain_problem(problem: &Problem) -> Vec<String> {
             lines.push(format!("    {command}"));
         }
     }
-    lines.push(format!("  More: {}", problem.kind.docs_url()));
+    lines.push(format!("  More: {}", problem.kind.docs_command()));
     lines
 }
 

@@ -13,7 +13,7 @@ use super::files::{AUTHORITY, KEY_STORE};
 use super::{ADMIN_USER, NODE_USER};
 
 const FLAG: Origin = Origin::Flag("--secure");
-const ADVICE: &str = "remove it, or configure security without --secure (see docs/reference/security.md)";
+const ADVICE: &str = "remove it, or configure security without --secure (see `ottla docs reference/security`)";
 /// An optional listener for the clients that reach the node at another address.
 const EXTERNAL: &str = "EXTERNAL";
 const LISTENER_NAMES: [&str; 3] = ["SASL_SSL", "CONTROLLER", EXTERNAL];

@@ -29,8 +29,8 @@ pub(crate) fn stage(dir: &Path) -> anyhow::Result<PathBuf> {
     ensure!(
         staged.is_none_or(|staged| bundle.successor_in(&staged).is_none()),
         "{} has new secrets from an earlier run, which clients may trust already. To use them, continue as in \
-         docs/operate/security.md. If someone who must lose access could read them, delete that directory, and run \
-         this command again",
+         `ottla docs operate/security`. If someone who must lose access could read them, delete that directory, and \
+         run this command again",
         staging.display()
     );
 

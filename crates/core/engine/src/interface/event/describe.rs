@@ -22,7 +22,7 @@ const VOTER_RECOVERING: &str = "this controller is new, or has lost part of its 
      majority by themselves, start all of them. The only voter waits for all of controller.quorum.bootstrap.servers";
 const VOTER_UNREGISTERED: &str = "this broker is also a controller of a static quorum, and unregistering does not \
      remove a voter. Keep it running with process.roles=controller, or replace it in place; if the other voters are \
-     retired too, the quorum loses its majority. See docs/operate/migrate-machines.md";
+     retired too, the quorum loses its majority. See `ottla docs operate/migrate-machines`";
 const METADATA_DAMAGED: &str = "the node replaces the file and keeps the old one with the suffix .damaged-N. Check the \
      disk, and delete that file when it is no longer needed";
 const VOTERS_DIFFER: &str = "controller.quorum.voters differs from the voters in the metadata log, which take \

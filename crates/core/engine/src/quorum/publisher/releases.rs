@@ -44,7 +44,7 @@ pub fn check(level: i16) -> Result<(), String> {
         format!(
             "Upgrade the cluster to Apache Kafka {oldest} or later, run kafka-features --bootstrap-server HOST:PORT \
              upgrade --release-version {oldest}, and start Ottla again. Or copy the data with `ottla mirror` \
-             (docs/operate/mirror.md)"
+             (see `ottla docs operate/mirror`)"
         )
     } else if level > METADATA.max {
         format!(

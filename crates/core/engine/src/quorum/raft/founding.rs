@@ -51,8 +51,8 @@ impl Raft {
                 "this node's data directory is empty, but nodes of cluster {cluster_id} call it at its controller \
                  address, so it does not create a cluster. That cluster has no leader from which to copy the data. If \
                  this node's disk is only missing, mount it. Otherwise start the other voters, or see \
-                 docs/troubleshoot/quorum.md if most of them are lost. To create a new cluster instead, stop those \
-                 nodes first"
+                 `ottla docs troubleshoot/quorum` if most of them are lost. To create a new cluster instead, stop \
+                 those nodes first"
             ))),
         };
 

@@ -83,7 +83,7 @@ impl Raft {
                     "the metadata log is damaged, and no other controller is known: {}. No file was changed. If the \
                      cluster has other controllers, point --join or controller.quorum.bootstrap.servers at one of \
                      them. Otherwise replace {METADATA_TOPIC}-0 with a copy from a stopped broker of the cluster or \
-                     from a backup. See \"The metadata log is damaged\" in docs/reference/damage.md",
+                     from a backup. See `ottla docs reference/damage#the-metadata-log-is-damaged`",
                     damage.detail
                 )),
                 None => missing_log(),
