@@ -1,4 +1,4 @@
-"""Measures the results in docs/reference/performance.md, with one release build in one run. Takes about 40 minutes.
+"""Measures the results in docs/reference/performance.md, with one release build in one run. Takes about 50 minutes.
 
     bench/run publish           measure, and replace the table, the chart and bench/results/samples.json
     bench/run publish --render  only draw the table and the chart again from those samples
@@ -41,9 +41,10 @@ class Measure:
     metric: str
     template: str
     is_rate: bool = False
+    scale: float = 1
 
     def show(self, value):
-        return self.template.format(value)
+        return self.template.format(value * self.scale)
 
     def cost_ratio(self, value, reference):
         """Returns a ratio that is below 1 if `value` is the better one."""
@@ -78,7 +79,10 @@ class Row:
 
 BYTES = Measure("mib_per_s", "{:,.0f} MiB/s", is_rate=True), Measure("broker_cpu_s_per_gib", "{:.2f} s/GiB")
 REQUESTS = Measure("requests_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_request", "{:,.0f} µs")
+RECORDS = Measure("records_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_record", "{:.1f} µs")
+READS = Measure("reads_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_read", "{:.0f} µs")
 COMMITS = Measure("commits_per_s", "{:,.0f}/s", is_rate=True), Measure("broker_cpu_us_per_commit", "{:,.0f} µs")
+P99 = Measure("p99_us", "p99 of {:.1f} ms", scale=0.001)
 
 # The first cell of each cluster gets the long warm-up, and the cells with many requests warm the JVM up for the others.
 WRITE_ROWS = [
@@ -89,17 +93,23 @@ WRITE_ROWS = [
     Row("Batches of 16 KiB", "writes-16KiB", *BYTES),
     Row("Batches of 1 MB", "writes-1MB", *BYTES),
     Row("1 KiB records from librdkafka", "produce-1KiB", *BYTES),
+    Row("JSON records with lz4", "events-lz4", *RECORDS),
+    Row("Producer to consumer, 10,000 records/s", "latency-10k", P99),
+    Row("50 consumers wait for each record", "fan-out-50", P99, RECORDS[1]),
     Row("Offset commits of 16 consumers", "commits-16", *COMMITS),
     Row("Transactions of 16 producers", "transactions-16", *COMMITS),
     Row("Three nodes: 16 producers", "writes-16", *REQUESTS, nodes=3),
     Row("Three nodes: 256 producers", "writes-256", *REQUESTS, nodes=3),
     Row("Three nodes: one producer", "writes-1", *REQUESTS, nodes=3),
+    Row("Three nodes: batches of 1 MB", "writes-1MB", *BYTES, nodes=3),
+    Row("Three nodes: transactions of 16 producers", "transactions-16", *COMMITS, nodes=3),
 ]
 READ_ROWS = [
     Row("Read a backlog with librdkafka", "backlog-librdkafka", *BYTES, sink="sink-verify"),
     Row("Read a backlog from memory", "backlog-cached", *BYTES, sink="sink-verify"),
     Row("Read a backlog from disk", "backlog-disk", *BYTES, sink="sink-verify"),
     Row("Read a backlog of 2 KB batches", "backlog-small-batches", *BYTES, sink="sink-verify"),
+    Row("Read 1 MiB at random offsets", "seek", *READS, sink="sink-verify"),
 ]
 ROWS = [*WRITE_ROWS, *READ_ROWS]
 # This row has no CPU figure, and the JVM is necessarily cold.
