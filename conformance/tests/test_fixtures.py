@@ -8,8 +8,10 @@ import os
 import platform
 import re
 import shutil
+import struct
 import sys
 import tarfile
+from pathlib import Path
 
 import pytest
 
@@ -44,11 +46,12 @@ RUNS = 20
 
 
 class Project:
-    def __init__(self, directory, language, package):
+    def __init__(self, directory, language, package=None):
         self.dir = directory / language
         self.packages = directory / f"{language}-packages"
-        target = TARGETS[platform.system(), platform.machine()]
-        run(ROOT / "packages" / "build", "--out", self.packages, "--only", package, f"{target}={ottla_binary()}")
+        if package:
+            target = TARGETS[platform.system(), platform.machine()]
+            run(ROOT / "packages" / "build", "--out", self.packages, "--only", package, f"{target}={ottla_binary()}")
         ignore = shutil.ignore_patterns(".venv", "node_modules", "target")
         shutil.copytree(EXAMPLES / language, self.dir, ignore=ignore)
         package_tests = CLIENTS / "fixtures" / language
@@ -87,28 +90,98 @@ def npm_install(project, *packages):
 
 
 def build_every_platform(directory, package):
-    """Builds packages whose binary is a text file with the name of its target."""
+    """Builds packages whose binary cannot run, and ends with the name of its target."""
     for target in MACHINES:
-        (directory / target).write_text(target)
+        (directory / target).write_bytes(stand_in(directory, target) + target.encode())
     binaries = [f"{target}={directory / target}" for target in MACHINES]
     run(ROOT / "packages" / "build", "--out", directory, "--only", package, *binaries)
 
 
+def stand_in(directory: Path, target: str) -> bytes:
+    """Returns a file with the headers of a release's binary for a target."""
+    if target.endswith("darwin"):
+        return mach_o(target, major=11, minor=0)
+    return elf(directory, target, "libc.so.6" if target.endswith("gnu") else None, "GLIBC_2.17")
+
+
+def mach_o(target: str, major: int, minor: int) -> bytes:
+    machine = 0x01000007 if target.startswith("x86_64") else 0x0100000C
+    header = struct.pack("<8I", 0xFEEDFACF, machine, 0, 2, 2, 48, 0, 0)
+    uuid_command = struct.pack("<II16x", 0x1B, 24)
+    build_version_command = struct.pack("<6I", 0x32, 24, 1, major << 16 | minor << 8, 0, 0)
+    return header + uuid_command + build_version_command
+
+
+def elf(directory: Path, target: str, library: str | None, version: str) -> bytes:
+    """Links a program that needs a version of a library, or no library, and labels it with the target's processor."""
+    (directory / "library.c").write_text("void call(void) {}")
+    (directory / "program.c").write_text("void call(void); void _start(void) { call(); }")
+    (directory / "versions").write_text(f"{version} {{ call; }};")
+
+    dependency = ["-static", "library.c"]
+    if library:
+        options = f"-Wl,--version-script=versions,-soname={library}"
+        run("cc", "-nostdlib", "-shared", options, "-o", "library.so", "library.c", cwd=directory)
+        dependency = ["library.so"]
+    run("cc", "-nostdlib", "-o", "program", "program.c", *dependency, cwd=directory)
+
+    program = bytearray((directory / "program").read_bytes())
+    struct.pack_into("<H", program, 18, 62 if target.startswith("x86_64") else 183)
+    return bytes(program)
+
+
+def build_wheel(directory: Path, target: str, binary: bytes) -> str:
+    """Returns the platform tag of the wheel that contains the binary."""
+    (directory / "ottla").write_bytes(binary)
+    run(ROOT / "packages" / "build", "--out", directory, "--only", "python", f"{target}={directory / 'ottla'}")
+    [wheel] = [wheel for wheel in directory.glob("*.whl") if not wheel.name.endswith("-any.whl")]
+    return wheel.stem.split("-")[-1]
+
+
+@pytest.mark.needs("linux")
+@pytest.mark.parametrize(("version", "minor"), [("GLIBC_2.34", 34), ("GLIBC_ABI_DT_RELR", 36)])
+def test_a_wheel_names_the_glibc_that_its_binary_needs(directory: Path, version: str, minor: int) -> None:
+    target = "x86_64-unknown-linux-gnu"
+    assert build_wheel(directory, target, elf(directory, target, "libc.so.6", version)) == f"manylinux_2_{minor}_x86_64"
+
+
+def test_a_wheel_names_a_macos_on_which_its_binary_runs(directory: Path) -> None:
+    target = "aarch64-apple-darwin"
+    assert build_wheel(directory, target, mach_o(target, major=12, minor=3)) == "macosx_13_0_arm64"
+
+
+@pytest.mark.needs("linux")
+def test_a_binary_that_does_not_fit_its_target_is_rejected(directory: Path) -> None:
+    gnu, musl = "x86_64-unknown-linux-gnu", "x86_64-unknown-linux-musl"
+    for target, binary, error in [
+        (gnu, stand_in(directory, "aarch64-unknown-linux-gnu"), "is for aarch64-unknown-linux-gnu, not for"),
+        (gnu, stand_in(directory, "x86_64-apple-darwin"), "is for x86_64-apple-darwin, not for"),
+        (musl, stand_in(directory, gnu), f"is for {gnu}, not for"),
+        (gnu, elf(directory, gnu, "libssl.so.3", "OPENSSL_3.0"), "needs libssl.so.3"),
+        (gnu, elf(directory, gnu, "libc.so.6", "GLIBC_PRIVATE"), "no known release"),
+        (gnu, stand_in(directory, gnu)[:10], "is truncated"),
+        (gnu, b"#!/bin/sh\n", "not a 64-bit program"),
+    ]:
+        with pytest.raises(HarnessError, match=error):
+            build_wheel(directory, target, binary)
+
+
+@pytest.mark.needs("linux")
 def test_pip_selects_a_wheel_on_every_platform(directory):
     build_every_platform(directory, "python")
     pip = [sys.executable, "-m", "pip", "install", "--no-index", "--no-deps", "--find-links", directory, "ottla"]
     for target, (tag, *_) in MACHINES.items():
         run(*pip, "--platform", tag, "--target", directory / tag)
-        assert (directory / tag / "ottla" / "bin" / "ottla").read_text() == target
+        assert (directory / tag / "ottla" / "bin" / "ottla").read_bytes() == (directory / target).read_bytes()
 
     windows = directory / "windows"
     run(*pip, "--platform", "win_amd64", "--target", windows)
-    for arguments in (["-c", "import ottla; ottla.Cluster()"], [windows / "bin" / "ottla"]):
-        with pytest.raises(HarnessError, match="WSL 2.*attach.*OTTLA_BINARY"):
-            run(sys.executable, *arguments, env={"PYTHONPATH": windows})
+    assert not (windows / "bin" / "ottla").exists(), "a command without a binary would hide the one on the PATH"
+    with pytest.raises(HarnessError, match="WSL 2.*attach.*OTTLA_BINARY"):
+        run(sys.executable, "-c", "import ottla; ottla.Cluster()", env={"PYTHONPATH": windows, "PATH": windows})
 
 
-@pytest.mark.needs("node")
+@pytest.mark.needs("linux", "node")
 def test_npm_selects_a_binary_on_every_platform(directory):
     build_every_platform(directory, "npm")
     [main] = directory.glob("ottla-[0-9]*.tgz")
@@ -122,7 +195,59 @@ def test_npm_selects_a_binary_on_every_platform(directory):
         project.mkdir()
         (project / "package.json").write_text(json.dumps({"optionalDependencies": files}))
         run("npm", "install", "--offline", f"--os={system}", f"--cpu={cpu}", f"--libc={libc}", cwd=project)
-        assert [binary.read_text() for binary in project.glob("node_modules/@ottla/*/bin/ottla")] == [target]
+        [binary] = project.glob("node_modules/@ottla/*/bin/ottla")
+        assert binary.read_bytes() == (directory / target).read_bytes()
+
+
+def fresh_clone(directory: Path) -> Path:
+    """Copies the packages as a clone has them, with uncommitted changes, but without the results of a build."""
+    clone = directory / "clone"
+    listing = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "Cargo.toml", "LICENSE", "packages"]
+    for name in run(*listing, cwd=ROOT).splitlines():
+        (clone / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, clone / name, follow_symlinks=False)
+    return clone
+
+
+def assert_uses_the_path(project: Project, *command: str | Path) -> None:
+    """Runs a command that must explain the lack of a binary, and must succeed once one is at the end of the PATH."""
+    with pytest.raises(HarnessError, match="on the PATH.*Install Ottla"):
+        project.run(*command)
+
+    installed = project.dir.with_name("installed")
+    installed.mkdir(exist_ok=True)
+    (installed / "ottla").unlink(missing_ok=True)
+    (installed / "ottla").symlink_to(ottla_binary().resolve())
+    project.run(*command, PATH=f"{project.environment['PATH']}:{installed}")
+
+
+def test_python_from_a_clone(directory: Path) -> None:
+    project = Project(directory, "python")
+    project.run(sys.executable, "-m", "venv", ".venv")
+    project.environment["PATH"] = f"{project.dir / '.venv' / 'bin'}:{project.environment['PATH']}"
+
+    project.run("pip", "install", "-r", "requirements.txt", fresh_clone(directory) / "packages" / "python")
+    assert_uses_the_path(project, "pytest", "--tb=line", "test_lost_response.py")
+
+
+@pytest.mark.needs("node")
+@pytest.mark.parametrize("option", ["--no-install-links", "--install-links"])
+def test_node_from_a_clone(directory: Path, option: str) -> None:
+    project = Project(directory, "node")
+    project.run("npm", "install", "--save-dev", option, fresh_clone(directory) / "packages" / "npm")
+
+    # npm puts the package's own command first on the PATH.
+    assert_uses_the_path(project, "npm", "test", "--", "lost-response.test.mjs")
+    assert_uses_the_path(project, "npm", "exec", "--no", "--", "ottla", "--version")
+
+
+@pytest.mark.needs("java", "mvn")
+def test_java_from_a_clone(directory: Path) -> None:
+    project = Project(directory, "java")
+    mvn = ["mvn", "-q", "-B", f"-Dmaven.repo.local={MavenProject.REPOSITORY}"]
+
+    project.run(*mvn, "-f", fresh_clone(directory) / "packages" / "java", "install")
+    assert_uses_the_path(project, *mvn, "test", "-Dtest=LostResponseTest")
 
 
 def test_python(directory):

@@ -3,10 +3,10 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.ottla</groupId>
   <artifactId>ottla-junit</artifactId>
+  <!-- packages/build sets the version of a release. Maven never looks for a snapshot on Maven Central. -->
   <version>0-SNAPSHOT</version>
   <name>Ottla for JUnit</name>
   <description>A temporary Kafka-compatible cluster for tests, with fault injection</description>
-  <url>https://github.com/ottla/ottla</url>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -18,10 +18,6 @@
       <name>The Ottla contributors</name>
     </developer>
   </developers>
-  <scm>
-    <url>https://github.com/ottla/ottla</url>
-    <connection>scm:git:https://github.com/ottla/ottla.git</connection>
-  </scm>
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

@@ -7,28 +7,14 @@
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <ottla.version>0.1.0</ottla.version>
-    <ottla.platform>linux-x86_64</ottla.platform>
-    <ottla.packages>${project.basedir}/../../../target/packages</ottla.packages>
+    <!-- The version that `mvn -f packages/java install` installs. It runs the ottla on the PATH. -->
+    <ottla.version>0-SNAPSHOT</ottla.version>
   </properties>
-  <repositories>
-    <repository>
-      <id>ottla</id>
-      <url>file://${ottla.packages}/maven</url>
-    </repository>
-  </repositories>
   <dependencies>
     <dependency>
       <groupId>io.github.ottla</groupId>
       <artifactId>ottla-junit</artifactId>
       <version>${ottla.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.github.ottla</groupId>
-      <artifactId>ottla-junit</artifactId>
-      <version>${ottla.version}</version>
-      <classifier>${ottla.platform}</classifier>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -55,4 +41,34 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <!-- -Dottla.platform=linux-x86_64 selects the packages that packages/build has made, which contain the binary. -->
+    <profile>
+      <id>packaged-binary</id>
+      <activation>
+        <property>
+          <name>ottla.platform</name>
+        </property>
+      </activation>
+      <properties>
+        <ottla.version>0.1.0</ottla.version>
+        <ottla.packages>${project.basedir}/../../../target/packages</ottla.packages>
+      </properties>
+      <repositories>
+        <repository>
+          <id>ottla</id>
+          <url>file://${ottla.packages}/maven</url>
+        </repository>
+      </repositories>
+      <dependencies>
+        <dependency>
+          <groupId>io.github.ottla</groupId>
+          <artifactId>ottla-junit</artifactId>
+          <version>${ottla.version}</version>
+          <classifier>${ottla.platform}</classifier>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

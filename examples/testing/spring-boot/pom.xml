@@ -12,28 +12,14 @@
   <version>1</version>
   <properties>
     <java.version>25</java.version>
-    <ottla.version>0.1.0</ottla.version>
-    <ottla.platform>linux-x86_64</ottla.platform>
-    <ottla.packages>${project.basedir}/../../../target/packages</ottla.packages>
+    <!-- The version that `mvn -f packages/java install` installs. It runs the ottla on the PATH. -->
+    <ottla.version>0-SNAPSHOT</ottla.version>
   </properties>
-  <repositories>
-    <repository>
-      <id>ottla</id>
-      <url>file://${ottla.packages}/maven</url>
-    </repository>
-  </repositories>
   <dependencies>
     <dependency>
       <groupId>io.github.ottla</groupId>
       <artifactId>ottla-junit</artifactId>
       <version>${ottla.version}</version>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>io.github.ottla</groupId>
-      <artifactId>ottla-junit</artifactId>
-      <version>${ottla.version}</version>
-      <classifier>${ottla.platform}</classifier>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -56,4 +42,34 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+  <profiles>
+    <!-- -Dottla.platform=linux-x86_64 selects the packages that packages/build has made, which contain the binary. -->
+    <profile>
+      <id>packaged-binary</id>
+      <activation>
+        <property>
+          <name>ottla.platform</name>
+        </property>
+      </activation>
+      <properties>
+        <ottla.version>0.1.0</ottla.version>
+        <ottla.packages>${project.basedir}/../../../target/packages</ottla.packages>
+      </properties>
+      <repositories>
+        <repository>
+          <id>ottla</id>
+          <url>file://${ottla.packages}/maven</url>
+        </repository>
+      </repositories>
+      <dependencies>
+        <dependency>
+          <groupId>io.github.ottla</groupId>
+          <artifactId>ottla-junit</artifactId>
+          <version>${ottla.version}</version>
+          <classifier>${ottla.platform}</classifier>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

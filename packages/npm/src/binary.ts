@@ -1,31 +1,62 @@
+import { accessSync, closeSync, constants, openSync, readSync } from "node:fs";
+import { delimiter, resolve } from "node:path";
+
 import { OttlaError } from "./error";
+
+const SHEBANG = Buffer.from("#!");
 
 /** Returns the path of the binary to run. */
 export function findBinary(): string {
-  if (process.env.OTTLA_BINARY) return process.env.OTTLA_BINARY;
-  const { platform, arch } = process;
-  if (!["linux", "darwin"].includes(platform) || !["x64", "arm64"].includes(arch)) {
-    throw new OttlaError(
-      `this package has no ottla binary for ${platform} on ${arch}. Binaries exist for Linux and macOS, on x86-64 ` +
-        "and ARM64. On Windows, run the tests in WSL 2. You can also run the container image in test mode and call " +
-        "Cluster.attach, or set OTTLA_BINARY to a binary that you have built",
-    );
-  }
-  const name = `@ottla/${platform}-${arch}`;
+  const binary = process.env.OTTLA_BINARY || findPackagedBinary() || findBinaryOnPath();
+  if (binary) return binary;
+
+  throw new OttlaError(
+    `no ottla binary is on the PATH, where scripts do not count, and ${platformPackages().join(" or ")} is not ` +
+      "installed. Install Ottla, which runs on Linux, on macOS and in WSL 2 on Windows. You can also run the " +
+      "container image in test mode and call Cluster.attach, or set OTTLA_BINARY to the path of a binary",
+  );
+}
+
+/** Returns the names of the packages that can hold the binary for this machine. */
+function platformPackages(): string[] {
+  const name = `@ottla/${process.platform}-${process.arch}`;
   // A package manager that ignores `libc` installs both. The musl binary is static, so it runs on any Linux.
-  const candidates = platform === "linux" ? [`${name}-musl`, name] : [name];
-  let cause: unknown;
-  for (const candidate of candidates) {
+  return process.platform === "linux" ? [`${name}-musl`, name] : [name];
+}
+
+function findPackagedBinary(): string | undefined {
+  for (const name of platformPackages()) {
     try {
-      return require.resolve(`${candidate}/bin/ottla`);
-    } catch (error) {
-      cause = error;
+      return require.resolve(`${name}/bin/ottla`);
+    } catch {
+      // The package is an optional dependency of a release, and no dependency of a clone.
     }
   }
-  throw new OttlaError(
-    `the package with the ottla binary (${candidates.join(" or ")}) is not installed. It is an optional dependency, ` +
-      "so --omit=optional leaves it out, and so can a lock file from another platform. Install it, or set " +
-      "OTTLA_BINARY to the path of a binary",
-    { cause },
-  );
+  return undefined;
+}
+
+/**
+ * Skips scripts. Package managers put this package's own command first on the PATH, as a link or behind a script of
+ * their own, and that command would run itself forever.
+ */
+function findBinaryOnPath(): string | undefined {
+  const directories = process.env.PATH?.split(delimiter) ?? [];
+  return directories.map((directory) => resolve(directory, "ottla")).find(isNativeProgram);
+}
+
+function isNativeProgram(path: string): boolean {
+  let file: number | undefined;
+  try {
+    accessSync(path, constants.X_OK);
+    file = openSync(path, "r");
+
+    const start = Buffer.alloc(SHEBANG.length);
+    readSync(file, start);
+    return !start.equals(SHEBANG);
+  } catch {
+    // The path is missing, is not executable, or is a directory.
+    return false;
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
 }

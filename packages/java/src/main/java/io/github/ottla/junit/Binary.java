@@ -6,10 +6,12 @@ import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -32,20 +34,45 @@ final class Binary {
         if (override != null && !override.isEmpty()) {
             return override;
         }
+
+        Optional<String> classifier = classifier();
+        Optional<URL> packaged =
+                classifier.map(name -> Binary.class.getResource("/META-INF/native/" + name + "/ottla"));
+        if (packaged.isEmpty()) {
+            return findOnPath().orElseThrow(() -> notFound(classifier)).toString();
+        }
+
         // A JVM in another container may have taken the file for an abandoned one.
         if (extracted == null || !Files.exists(extracted)) {
-            extracted = extract(classifier());
+            extracted = extract(packaged.get());
         }
         return extracted.toString();
     }
 
-    private static Path extract(String classifier) throws IOException {
-        try (InputStream binary = Binary.class.getResourceAsStream("/META-INF/native/" + classifier + "/ottla")) {
-            if (binary == null) {
-                throw new OttlaException("the ottla binary is not on the class path. Add a second dependency on"
-                        + " io.github.ottla:ottla-junit with the classifier " + classifier + ", or set OTTLA_BINARY to"
-                        + " the path of a binary");
+    private static Optional<Path> findOnPath() {
+        for (String directory : System.getenv().getOrDefault("PATH", "").split(File.pathSeparator)) {
+            File candidate = new File(directory.isEmpty() ? "." : directory, "ottla");
+            if (candidate.isFile() && candidate.canExecute()) {
+                return Optional.of(candidate.toPath().toAbsolutePath());
             }
+        }
+        return Optional.empty();
+    }
+
+    private static OttlaException notFound(Optional<String> classifier) {
+        String message = "no ottla binary is on the class path or on the PATH. Install Ottla, which runs on Linux, on"
+                + " macOS and in WSL 2 on Windows. You can also run the container image in test mode and call"
+                + " Cluster.attach, or set OTTLA_BINARY to the path of a binary";
+        if (classifier.isPresent()) {
+            message += ". If you have built the packages with binaries, add a second dependency on"
+                    + " io.github.ottla:ottla-junit with the classifier " + classifier.get() + ", which has this"
+                    + " platform's";
+        }
+        return new OttlaException(message);
+    }
+
+    private static Path extract(URL resource) throws IOException {
+        try (InputStream binary = resource.openStream()) {
             Path path = Files.createTempFile(PREFIX + ProcessHandle.current().pid() + "-", "");
             path.toFile().deleteOnExit();
             removeAbandoned(path.getParent());
@@ -75,16 +102,15 @@ final class Binary {
         }
     }
 
-    private static String classifier() throws IOException {
+    /** Returns nothing on a platform for which no package has a binary. */
+    private static Optional<String> classifier() throws IOException {
         String system = System.getProperty("os.name");
         String architecture = System.getProperty("os.arch");
         if (!SYSTEMS.containsKey(system) || !ARCHITECTURES.containsKey(architecture)) {
-            throw new OttlaException("there is no ottla binary for " + system + " on " + architecture + ". Run the"
-                    + " tests in WSL 2 on Windows, or start the container image and call Cluster.attach, or set"
-                    + " OTTLA_BINARY to the path of a binary that you have built");
+            return Optional.empty();
         }
         String classifier = SYSTEMS.get(system) + "-" + ARCHITECTURES.get(architecture);
-        return system.equals("Linux") && usesMusl() ? classifier + "-musl" : classifier;
+        return Optional.of(system.equals("Linux") && usesMusl() ? classifier + "-musl" : classifier);
     }
 
     /** Looks at what this JVM has loaded, because a system with glibc can have musl installed too. */
