@@ -21,6 +21,17 @@ const paintAfterScript: Plugin = {
   transformIndexHtml: (html) => html.replace('<script type="module"', '$& blocking="render"'),
 };
 
+/** Reads the glossary during the build, so that the pages load only their own terms, and a missing one fails here. */
+const evaluateGlossary: Plugin = {
+  name: "evaluate-glossary",
+  apply: "build",
+  async load(id) {
+    if (!id.endsWith("/src/text/definitions.ts")) return;
+    const { module } = await runnerImport<typeof import("./src/text/definitions")>(id);
+    return `export const GLOSSARY = ${JSON.stringify(module.GLOSSARY)};`;
+  },
+};
+
 /** The plugin imports JSX and the pages' own modules, which need Vite's transforms. A configuration gets none. */
 async function site(): Promise<Plugin> {
   const { module } = await runnerImport<typeof import("./site/plugin")>("./site/plugin.ts");
@@ -31,7 +42,7 @@ const node = process.env.OTTLA_URL;
 
 export default defineConfig(({ mode }) => ({
   base: "./",
-  plugins: [mode === "site" ? site() : precompress, paintAfterScript],
+  plugins: [mode === "site" ? site() : precompress, paintAfterScript, evaluateGlossary],
   build: {
     target: "es2022",
     // The first browsers with `light-dark()`. For older ones, the minifier would rewrite every color that uses it.

@@ -1,4 +1,4 @@
-# `docker compose run --rm apply` makes the cluster match this file. See docs/operate/apply.md.
+# `docker compose run --rm apply` makes the cluster match this file. See `ottla docs operate/apply`.
 topics:
   - name: orders
     partitions: 6

@@ -1,4 +1,5 @@
-# Three nodes on one machine, without authentication or encryption. Build the image first; see docs/operate/compose.md.
+# Three nodes on one machine, without authentication or encryption. Build the image first; see
+# `ottla docs operate/compose`.
 #
 # Programs on the host connect to localhost:19091, and other services in this file connect to ottla-1:9092.
 name: ottla

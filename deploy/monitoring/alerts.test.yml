@@ -8,6 +8,7 @@ evaluation_interval: 1m
 tests:
   - name: a node that stays down fires, but a restart or another job's target does not
     interval: 1m
+    external_labels: {ottla_console: https://ottla.example}
     input_series:
       - {series: 'up{job="ottla", instance="bad"}', values: 0+0x40}
       - {series: 'up{job="ottla", instance="ok"}', values: 1x38 0 0}
@@ -25,7 +26,8 @@ tests:
           - exp_labels: {job: ottla, instance: bad, severity: warning}
             exp_annotations:
               summary: Prometheus cannot scrape bad
-              runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlanodedown
+              runbook: ottla docs troubleshoot/alerts#ottlanodedown
+              runbook_url: https://ottla.example/docs/troubleshoot/alerts#ottlanodedown
 
   - name: a cluster is down if none of its nodes can be scraped
     interval: 1m

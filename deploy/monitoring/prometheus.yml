@@ -1,7 +1,10 @@
-# An example Prometheus configuration. docs/operate/monitoring.md also shows how to scrape secured nodes.
+# An example Prometheus configuration. `ottla docs operate/monitoring` also shows how to scrape secured nodes.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  external_labels:
+    # The alerts link to their runbooks in this web console. With TLS, its address starts with https.
+    ottla_console: http://node-1:9080
 
 rule_files:
   - alerts.yml

@@ -1,5 +1,5 @@
 # Prometheus alert rules for what only a time series shows: rates, latencies, past events and conditions that last too
-# long. Adjust their thresholds to your applications. docs/troubleshoot/alerts.md has a runbook for each alert.
+# long. Adjust their thresholds to your applications. `ottla docs troubleshoot/alerts` has a runbook for each alert.
 groups:
   - name: ottla-nodes
     rules:
@@ -9,13 +9,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is running, but not ready"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlanodenotready
+          runbook: ottla docs troubleshoot/alerts#ottlanodenotready
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlanodenotready'
       - alert: OttlaAlarmLogged
         expr: increase(ottla_alarms_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has logged an event that needs attention"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaalarmlogged
+          runbook: ottla docs troubleshoot/alerts#ottlaalarmlogged
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaalarmlogged'
 
   - name: ottla-quorum
     rules:
@@ -24,14 +26,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} keeps electing controllers"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlacontrollerflapping
+          runbook: ottla docs troubleshoot/alerts#ottlacontrollerflapping
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacontrollerflapping'
       - alert: OttlaMetadataBehind
         expr: ottla_metadata_lag_records > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not applied {{ $value }} metadata records"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlametadatabehind
+          runbook: ottla docs troubleshoot/alerts#ottlametadatabehind
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlametadatabehind'
 
   - name: ottla-replication
     rules:
@@ -41,7 +45,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicas in {{ $labels.job }} keep leaving the ISR"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaisrflapping
+          runbook: ottla docs troubleshoot/alerts#ottlaisrflapping
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaisrflapping'
 
   - name: ottla-storage
     rules:
@@ -51,14 +56,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottladiskfillingup
+          runbook: ottla docs troubleshoot/alerts#ottladiskfillingup
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladiskfillingup'
       - alert: OttlaUploadsBehind
         expr: max by (job, instance) (min_over_time(ottla_remote_upload_lag_segments[15m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not keep up with the uploads of tiered topics"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlauploadsbehind
+          runbook: ottla docs troubleshoot/alerts#ottlauploadsbehind
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlauploadsbehind'
 
   - name: ottla-requests
     rules:
@@ -68,28 +75,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlaproduceslow
+          runbook: ottla docs troubleshoot/alerts#ottlaproduceslow
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaproduceslow'
       - alert: OttlaCoreSaturated
         expr: rate(ottla_core_lock_held_seconds_total[5m]) > 0.8
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The core lock of {{ $labels.instance }} is held {{ $value | humanizePercentage }} of the time"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlacoresaturated
+          runbook: ottla docs troubleshoot/alerts#ottlacoresaturated
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacoresaturated'
       - alert: OttlaRequestMemoryExhausted
         expr: ottla_connections_waiting_for_memory > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Connections to {{ $labels.instance }} are waiting for request memory"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlarequestmemoryexhausted
+          runbook: ottla docs troubleshoot/alerts#ottlarequestmemoryexhausted
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlarequestmemoryexhausted'
       - alert: OttlaFileDescriptorsExhausted
         expr: rate(ottla_file_descriptor_waits_total[5m]) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Disk operations on {{ $labels.instance }} are waiting for file descriptors"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlafiledescriptorsexhausted
+          runbook: ottla docs troubleshoot/alerts#ottlafiledescriptorsexhausted
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlafiledescriptorsexhausted'
 
   - name: ottla-consumers
     rules:
@@ -99,20 +110,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlagroupbehind
+          runbook: ottla docs troubleshoot/alerts#ottlagroupbehind
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupbehind'
       - alert: OttlaGroupsUnmonitored
         expr: ottla_groups_unmonitored > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "Groups whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlagroupsunmonitored
+          runbook: ottla docs troubleshoot/alerts#ottlagroupsunmonitored
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupsunmonitored'
       - alert: OttlaDeliveryLimitReached
         expr: sum by (job, group) (increase(ottla_share_records_exhausted_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The share group {{ $labels.group }} has given up on records after their last delivery"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottladeliverylimitreached
+          runbook: ottla docs troubleshoot/alerts#ottladeliverylimitreached
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladeliverylimitreached'
       - alert: OttlaTransactionStuck
         # The threshold is the default of transaction.max.timeout.ms.
         expr: ottla_transactions_open_max_age_seconds > 15 * 60
@@ -120,7 +134,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot complete a transaction"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlatransactionstuck
+          runbook: ottla docs troubleshoot/alerts#ottlatransactionstuck
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionstuck'
       - alert: OttlaTransactionHanging
         # The lag decreases whenever the oldest transaction ends, and `resets` counts those decreases.
         expr: ottla_last_stable_offset_lag_max_records > 0 and resets(ottla_last_stable_offset_lag_max_records[5m]) == 0
@@ -128,7 +143,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A transaction blocks read_committed consumers on {{ $labels.instance }}"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlatransactionhanging
+          runbook: ottla docs troubleshoot/alerts#ottlatransactionhanging
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionhanging'
 
   - name: ottla-security
     rules:
@@ -137,4 +153,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot load new certificates or OAuth keys"
-          runbook_url: https://github.com/ottla/ottla/blob/main/docs/troubleshoot/alerts.md#ottlakeyreloadfailing
+          runbook: ottla docs troubleshoot/alerts#ottlakeyreloadfailing
+          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlakeyreloadfailing'

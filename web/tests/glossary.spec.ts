@@ -1,7 +1,10 @@
+import { readFileSync } from "node:fs";
 import { CHAPTERS } from "../src/pages/learn/chapters";
-import { GLOSSARY, GLOSSARY_TERMS } from "../src/text/glossary";
+import { readGlossary, TERMS } from "../src/text/terms";
 import { narration, open } from "./harness/scene";
 import { expect, test } from "./harness/test";
+
+const GLOSSARY = readGlossary(readFileSync("../docs/reference/glossary.md", "utf8"));
 
 /** Common terms from introductions to Kafka, in their usual spelling. */
 const EXPECTED = `
@@ -21,18 +24,23 @@ const EXPECTED = `
   .map((term) => term.trim());
 
 test("the glossary covers the introductory terms, and each entry links to a chapter", () => {
-  const text = GLOSSARY_TERMS.flatMap((term) => [term, GLOSSARY[term].meaning, ...(GLOSSARY[term].also ?? [])]);
+  const text = TERMS.flatMap((term) => [term, GLOSSARY[term].meaning, ...(GLOSSARY[term].also ?? [])]);
   const all = text.join("\n").toLowerCase();
   expect(EXPECTED.filter((term) => !all.includes(term.toLowerCase()))).toEqual([]);
   const slugs: string[] = CHAPTERS.map(({ slug }) => slug);
-  expect(GLOSSARY_TERMS.filter((term) => !slugs.includes(GLOSSARY[term].chapter))).toEqual([]);
+  expect(TERMS.filter((term) => !slugs.includes(GLOSSARY[term].chapter))).toEqual([]);
+});
+
+test("the guide's definitions have no Markdown that the pages would show as it is written", () => {
+  const text = (term: (typeof TERMS)[number]) => `${GLOSSARY[term].meaning} ${GLOSSARY[term].note}`;
+  expect(TERMS.filter((term) => /[*[<]/.test(text(term)))).toEqual([]);
 });
 
 test("the glossary fits a short window, and finds a term by a synonym", async ({ page }) => {
   await page.setViewportSize({ width: 1366, height: 650 });
   await open(page, "explore/sandbox?t=1");
   await page.getByRole("button", { name: "Glossary" }).click();
-  await expect(page.getByRole("menuitemradio")).toHaveCount(GLOSSARY_TERMS.length);
+  await expect(page.getByRole("menuitemradio")).toHaveCount(TERMS.length);
   await expect(page.getByRole("dialog", { name: "Glossary" })).toBeInViewport({ ratio: 1 });
   await page.keyboard.type("dlq");
   await expect(page.getByRole("menuitemradio")).toHaveCount(1);

@@ -3,7 +3,7 @@ import type { Page } from "@playwright/test";
 import type { Spec } from "../src/contract";
 import { stepLink, SCENARIO_STEPS } from "../src/guide/scenario-steps";
 import type { CHAPTERS } from "../src/pages/learn/chapters";
-import { GLOSSARY_TERMS } from "../src/text/glossary";
+import { TERMS } from "../src/text/terms";
 import { caption, captionsOf, chooseIn, figure, showStep, steps } from "./harness/figure";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { open, narration } from "./harness/scene";
@@ -94,7 +94,7 @@ test.describe("on a phone", () => {
 
   test("the glossary lists every term", async ({ page }) => {
     await page.goto("learn/glossary");
-    await expect(page.locator("dt")).toHaveCount(GLOSSARY_TERMS.length);
+    await expect(page.locator("dt")).toHaveCount(TERMS.length);
     await expectCleanLayout(page);
   });
 

@@ -17,7 +17,7 @@ config: {}
 # Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
 envFrom: []
 
-# Runs `ottla apply` in a Job after each installation and upgrade. See docs/operate/apply.md.
+# Runs `ottla apply` in a Job after each installation and upgrade. See `ottla docs operate/apply`.
 apply:
   # The text of the file, as from --set-file apply.file=cluster.yaml, or its sections.
   file: null
@@ -38,7 +38,7 @@ security:
   # say otherwise. It cannot change after installation.
   enabled: true
   # The name of your own Secret, in place of a generated one. Needed with `helm template` and Argo CD, which would
-  # generate another one each time. See docs/reference/deployment.md.
+  # generate another one each time. See `ottla docs reference/deployment`.
   secretName: ""
 
 # Your own certificates and mutual TLS, in place of generated certificates and passwords.
@@ -52,7 +52,7 @@ tls:
   # Whether clients must present a certificate: none, requested or required.
   clientAuth: none
 
-# A listener for clients outside Kubernetes, with one Service per node. See docs/operate/kubernetes.md.
+# A listener for clients outside Kubernetes, with one Service per node. See `ottla docs operate/kubernetes`.
 external:
   # NodePort or LoadBalancer. By default, there is no such listener.
   type: ""

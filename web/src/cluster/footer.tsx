@@ -99,7 +99,7 @@ function controllers({ state, highlight }: Layer): Role[] {
     return [
       {
         id: "ctrl:active",
-        word: "KRaft controller",
+        word: "Controller",
         name: "KRaft controller",
         captions: [[fault ?? controllerCaption(state)]],
         isBroken: fault !== null || active === null,
@@ -111,7 +111,7 @@ function controllers({ state, highlight }: Layer): Role[] {
     id === active ? [`KRaft, active, epoch ${epoch}`, "KRaft, active"] : ["KRaft, standby"];
   return voters.map(({ id, faults }) => ({
     id: `ctrl:${id}`,
-    word: "KRaft controller",
+    word: "Controller",
     name: nameOf(`ctrl:${id}`),
     captions: [faults.length > 0 ? [faultCaption(faults) ?? ""] : roleOf(id)],
     isBroken: faults.length > 0,

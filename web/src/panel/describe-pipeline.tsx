@@ -2,19 +2,24 @@
 
 import { registryProblem } from "../cluster/entities";
 import type { Group, Registry, Transaction } from "../contract";
-import { REPOSITORY } from "../shell/site";
+import { docsLink } from "../shell/site";
 import { duration, number } from "../text/format";
 import { SCHEMA_FIELDS } from "../text/names";
 import { brokerName, type Description, type Fact } from "./facts";
 
 const ERROR_POLICIES = { crash: "crash and restart", skip: "skip the record", dead_letter: "dead letter topic" };
 
+const MANUAL_PAGES = {
+  "Kafka Connect": docsLink("develop/kafka-connect"),
+  "Kafka Streams": docsLink("develop/streams"),
+};
+
 /** `of` is the real product that the application stands in for. */
-export const StandIn = ({ of }: { of: string }) => (
+export const StandIn = ({ of }: { of: keyof typeof MANUAL_PAGES }) => (
   <>
-    This is a stand-in: a small application on Ottla’s client library. For {of}, see{" "}
-    <a class="link" href={`${REPOSITORY}/tree/main/examples/pipeline`}>
-      examples/pipeline
+    This is a stand-in: a small application on Ottla’s client library. The manual shows how to run the real{" "}
+    <a class="link" href={MANUAL_PAGES[of]}>
+      {of}
     </a>
     .
   </>

@@ -166,7 +166,7 @@ function describeProducer(producer: Producer): Description {
       ],
     },
     error: error ? `Last error: ${error}` : undefined,
-    more: source && <StandIn of="real Kafka Connect" />,
+    more: source && <StandIn of="Kafka Connect" />,
   };
 }
 
@@ -195,7 +195,7 @@ function describeGroup(group: Group, state: State): Description {
       ...pipelineFacts(group),
     ],
     more: group.role ? (
-      <StandIn of={group.role === "sink" ? "real Kafka Connect" : "real Kafka Streams"} />
+      <StandIn of={group.role === "sink" ? "Kafka Connect" : "Kafka Streams"} />
     ) : group.is_share ? (
       "Lag is the number of records that no consumer has accepted yet."
     ) : (

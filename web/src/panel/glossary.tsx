@@ -25,7 +25,7 @@ const KINDS: Partial<Record<GlossaryTerm, string[]>> = {
   Cluster: ["broker"],
   Log: ["rep", "part"],
   Replica: ["rep"],
-  "KRaft controller": ["ctrl"],
+  Controller: ["ctrl"],
   "Group coordinator": ["coordinator"],
   "Transaction coordinator": ["txn"],
 };

@@ -5,13 +5,13 @@ import { useActionError } from "../controls/action";
 import { useKeys } from "../controls/keys";
 import { Menu } from "../controls/menu";
 import { challenges } from "../shell/challenges";
-import { REPOSITORY } from "../shell/site";
+import { docsLink } from "../shell/site";
 import { readRunFile, writeLink } from "../simulation/permalink";
 import type { Player } from "../simulation/player";
 import type { View } from "../simulation/view";
 import { Section } from "./facts";
 
-const TIMEOUTS = "docs/internals/explorer-contract.md#differences-from-a-cluster-with-kafkas-defaults";
+const TIMEOUTS = docsLink("internals/explorer-contract#differences-from-a-cluster-with-kafkas-defaults");
 
 /** Explains what is simulated, and shows what identifies the run: its seed and its digest. */
 export function RunControls({ player, view }: { player: Player; view: View }) {
@@ -23,15 +23,19 @@ export function RunControls({ player, view }: { player: Player; view: View }) {
       </p>
       <p>
         The source connector, sink connector and stream processor are stand-ins: small applications on Ottla’s client
-        library. For real Kafka Connect and Kafka Streams, see{" "}
-        <a class="link" href={`${REPOSITORY}/tree/main/examples/pipeline`}>
-          examples/pipeline
+        library. The manual shows how to run the real{" "}
+        <a class="link" href={docsLink("develop/kafka-connect")}>
+          Kafka Connect
+        </a>{" "}
+        and{" "}
+        <a class="link" href={docsLink("develop/streams")}>
+          Kafka Streams
         </a>
         .
       </p>
       <p>
         The network, disks and clock are simulated, so the same seed gives the same run. Some timeouts are{" "}
-        <a class="link" href={`${REPOSITORY}/blob/main/${TIMEOUTS}`}>
+        <a class="link" href={TIMEOUTS}>
           shorter than Kafka’s defaults
         </a>
         .

@@ -50,7 +50,7 @@ export function Bar({ children }: { children?: ComponentChildren }) {
           Explorer
         </a>
         <PageLink href="explore/challenges" title="Challenges" />
-        {IS_SITE && <a href="docs/">Docs</a>}
+        <a href="docs/">Docs</a>
       </nav>
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>

@@ -4,4 +4,5 @@
  */
 export const IS_SITE = import.meta.env?.MODE === "site";
 
-export const REPOSITORY = "https://github.com/ottla/ottla";
+/** Returns the link to a page of the manual, such as `operate/security#section`. On the static site, a page is a file. */
+export const docsLink = (page: string) => `docs/${IS_SITE ? page.replace(/#|$/, ".html$&") : page}`;

@@ -77,6 +77,9 @@ enum Kind {
     /// Save the connection settings of clusters under names.
     #[command(alias = "profiles")]
     Profile(crate::profile::ProfileArgs),
+    /// Read and search the manual. It needs no running node.
+    #[command(aliases = ["doc", "manual"])]
+    Docs(crate::docs::DocsArgs),
     /// Print a shell completion script.
     Completion(crate::completion::CompletionArgs),
 }
@@ -109,6 +112,7 @@ impl Kind {
             Self::Fault(args) => Box::pin(crate::fault::run(args, cx)).await,
             Self::Log(args) => crate::log::run(args, cx),
             Self::Profile(args) => crate::profile::run(args, cx),
+            Self::Docs(args) => crate::docs::run(&args, cx),
             Self::Completion(args) => crate::completion::run(&args, root()),
         }
     }
@@ -168,6 +172,7 @@ impl Subcommand for Command {
     fn augment_subcommands(program: clap::Command) -> clap::Command {
         Kind::augment_subcommands(program).mut_subcommands(|command| match command.get_name() {
             "log" | "fault" => command.mut_subcommands(OutputArgs::augment_args),
+            "docs" => OutputArgs::augment_args(command),
             name if Kind::has_subcommand(name) => add_shared_flags(command),
             _ => command,
         })
@@ -200,7 +205,7 @@ impl FromArgMatches for Command {
             command = inner;
         }
 
-        let read = if matches!(kind, Kind::Log(_) | Kind::Fault(_)) {
+        let read = if matches!(kind, Kind::Log(_) | Kind::Fault(_) | Kind::Docs(_)) {
             GlobalArgs::without_connection
         } else {
             GlobalArgs::from_arg_matches

@@ -1,5 +1,5 @@
 //! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster. Only `log`
-//! works on the files of a stopped node instead.
+//! works on the files of a stopped node instead, and `docs` prints the manual.
 //!
 //! Each command is a module with its arguments and a `run` function, listed in `command`. The function receives a
 //! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
@@ -46,6 +46,7 @@ mod connector;
 mod consume;
 mod contents;
 mod demo;
+mod docs;
 mod doctor;
 mod fault;
 mod group;

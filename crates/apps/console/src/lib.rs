@@ -3,6 +3,7 @@
 //! | route | content |
 //! |---|---|
 //! | `/`, `/topics/...` and the like, `/explore/...`, `/learn/...`, the bundle's files | the web page |
+//! | `/docs/...` | the manual |
 //! | `/api/v1/console/...` | the console's JSON API, which [`openapi`] describes |
 //! | `/api/v1/sim` | one simulation per WebSocket |
 //! | `/api/v1/state` | the live cluster, in the same format as a simulation's state |
@@ -13,7 +14,7 @@
 //!
 //! # Modules
 //!
-//! - `page` serves the embedded bundle.
+//! - `page` serves the embedded bundle, and `docs` the manual.
 //! - `api` has one module per page.
 //! - `simulations` gives each simulation a throttled thread, and keeps it from crashing the node.
 //! - `live` has the real cluster's state.
@@ -21,6 +22,7 @@
 #![forbid(unsafe_code)]
 
 mod api;
+mod docs;
 mod live;
 mod page;
 mod platform;

@@ -34,9 +34,7 @@ pub(crate) fn announce(console: &Console, addresses: &Addresses) {
     tracing::info!("Explorer available at {http}/explore");
 
     if !bundle.has_page() {
-        tracing::info!(
-            "This build does not include the web UI; build it with `cargo xtask start` (needs Node.js 26 or later)"
-        );
+        tracing::info!("This build has no web pages; to get them, see `ottla docs start/install#without-nodejs`");
     }
 }
 

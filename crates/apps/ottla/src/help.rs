@@ -7,7 +7,7 @@ use clap::builder::Styles;
 
 /// The headings, each with its commands.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Everyday commands", &["start", "topic", "produce", "consume", "group", "schema"]),
+    ("Everyday commands", &["start", "topic", "produce", "consume", "group", "schema", "docs"]),
     ("Diagnostic commands", &["client", "txn", "doctor", "console", "log"]),
     ("Configuration commands", &["config", "user", "acl", "rekey", "quota", "apply", "export", "connector"]),
     ("Cluster commands", &["cluster", "broker", "partition", "backup", "restore", "recover", "migrate", "mirror"]),

@@ -33,6 +33,14 @@ macro_rules! kinds {
                 }
             }
 
+            /// Returns the command that prints the kind's section of the manual.
+            #[must_use]
+            pub const fn docs_command(self) -> &'static str {
+                match self {
+                    $(Self::$finding => concat!("ottla docs troubleshoot/problems#", $name),)*
+                }
+            }
+
             /// Returns what such problems concern.
             #[must_use]
             pub const fn area(self) -> Area {
@@ -169,14 +177,6 @@ pub enum Area {
     Groups,
     /// The errors and settings of clients.
     Applications,
-}
-
-impl Kind {
-    /// Returns the command that prints the kind's section of the manual.
-    #[must_use]
-    pub fn docs_command(self) -> String {
-        format!("ottla docs troubleshoot/problems#{}", self.name())
-    }
 }
 
 impl Area {

@@ -50,7 +50,7 @@ capabilities: {drop: [ALL]}
 
 {{/* What the containers of the node and of the restore have in common. */}}
 {{- define "ottla.container" -}}
-image: {{ required "image is required; see docs/operate/kubernetes.md for how to build one" .Values.image | quote }}
+image: {{ required "image is required; see `ottla docs operate/kubernetes` for how to build one" .Values.image | quote }}
 env:
   - name: POD_NAME
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -114,7 +114,7 @@ volumeMounts:
 {{- fail "tls.clientAuth needs tls.secretName" -}}
 {{- end -}}
 {{- if and .Values.restore.from (has .Values.clusterId (list "" .Values.restore.from)) -}}
-{{- fail "restore.from needs a new clusterId; see docs/operate/recover-deployment.md" -}}
+{{- fail "restore.from needs a new clusterId; see `ottla docs operate/recover-deployment`" -}}
 {{- end -}}
 {{- include "ottla.validateSecurity" . -}}
 {{- if .Values.external.type }}{{ include "ottla.validateExternal" . }}{{ end -}}

@@ -55,7 +55,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 
 {{- if and .Values.tls.secretName (include "ottla.isSecured" .) -}}
 {{- if or (ne .Values.tls.clientAuth "required") (not (get .Values.config "authorizer.class.name")) -}}
-{{- fail "tls.secretName alone lets every client do everything. Set tls.clientAuth=required and an authorizer (see docs/reference/deployment.md), or set security.enabled=false" -}}
+{{- fail "tls.secretName alone lets every client do everything. Set tls.clientAuth=required and an authorizer (see `ottla docs reference/deployment`), or set security.enabled=false" -}}
 {{- end -}}
 {{- end -}}
 

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Command } from "../../controls/command";
-import { REPOSITORY } from "../../shell/site";
+import { docsLink } from "../../shell/site";
 import { count, number } from "../../text/format";
 import type { Problem, ProblemSubject, Severity } from "../api/schema";
 import { clientHref } from "../clients/model";
@@ -78,12 +78,7 @@ function Advice({ problem, isOwnPage, action }: AdviceProps & { problem: Problem
             Open {printable(page.name)}
           </a>
         )}
-        <a
-          class="link"
-          href={`${REPOSITORY}/blob/main/docs/troubleshoot/problems.md#${kind}`}
-          target="_blank"
-          rel="noreferrer"
-        >
+        <a class="link" href={docsLink(`troubleshoot/problems#${kind}`)} target="_blank">
           Troubleshooting
         </a>
         {lesson && (

@@ -4,9 +4,9 @@ import { Pipeline } from "../../guide/drawings";
 import { Figure, FigureWithSetting } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Link, Watch } from "../../guide/prose";
 import { fault, heal, type Moment, type Script, SHORT_KEYS } from "../../guide/script";
+import { docsLink } from "../../shell/site";
 import { count, SECOND } from "../../text/format";
 
-const EXAMPLE = "https://github.com/ottla/ottla/tree/main/examples/pipeline";
 const connector = "prod:db-source";
 
 /** A source connector copies up to `limit` rows of a table to the first of `topics`. */
@@ -166,8 +166,10 @@ export function ConnectAndStreams() {
       />
       <InOttla>
         The connectors and the processor in the explorer are stand-ins: small, stateless applications built on Ottla’s
-        client library. Ottla has no connector runtime or stream processor of its own. Kafka Connect, Kafka Streams and
-        Flink run against it unchanged, as <Link to={EXAMPLE}>examples/pipeline</Link> shows.
+        client library. Ottla has no connector runtime or stream processor of its own.{" "}
+        <Link to={docsLink("develop/kafka-connect")}>Kafka Connect</Link>,{" "}
+        <Link to={docsLink("develop/streams")}>Kafka Streams</Link> and{" "}
+        <Link to={docsLink("develop/flink")}>Flink</Link> run against it unchanged.
       </InOttla>
       <h2>State stores and changelogs</h2>
       <CommonBelief>

@@ -3,7 +3,7 @@ import { Disks } from "../../guide/disks";
 import { FigureWithSetting } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Link } from "../../guide/prose";
 import { allAcked, fault, heal, type Moment, ordersSpec, type Script, send } from "../../guide/script";
-import { REPOSITORY } from "../../shell/site";
+import { docsLink } from "../../shell/site";
 import { SECOND } from "../../text/format";
 
 const SETTING = "ottla.flush.before.ack";
@@ -107,7 +107,7 @@ export function Fsync() {
         one per partition. <code>{SETTING}=false</code> gives Kafka’s behaviour, which temporary nodes and this guide’s
         other figures have. After all replicas have crashed, Ottla’s controller compares their logs and elects the most
         complete one, where Kafka’s elects the last leader. See{" "}
-        <Link to={`${REPOSITORY}/blob/main/docs/concepts/durability.md`}>Durability</Link>.
+        <Link to={docsLink("concepts/durability")}>Durability</Link>.
       </InOttla>
     </>
   );

@@ -6,7 +6,7 @@ import { StateContext } from "../../guide/controls";
 import { Figure } from "../../guide/figure";
 import { CommonBelief, InOttla, Link } from "../../guide/prose";
 import { type Moment, type NarrationStep, ordersSpec, type Script, set } from "../../guide/script";
-import { REPOSITORY } from "../../shell/site";
+import { docsLink } from "../../shell/site";
 import { count, duration, SECOND } from "../../text/format";
 
 function describeLatestBatch(moment: Moment): string {
@@ -108,8 +108,8 @@ export function Speed() {
       <InOttla>
         By default, an ack does wait for a flush, which all the partitions on a disk share. The rest of the design is
         the same, but zero copy is used only on Linux, and not for small reads, which are cheaper to copy.{" "}
-        <Link to={`${REPOSITORY}/blob/main/docs/reference/performance.md`}>Performance</Link> compares the two systems.
-        The figure’s requests and sizes are real, but its network and disks are simulated, so it is not a benchmark.
+        <Link to={docsLink("reference/performance")}>Performance</Link> compares the two systems. The figure’s requests
+        and sizes are real, but its network and disks are simulated, so it is not a benchmark.
       </InOttla>
     </>
   );

@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Live } from "../../contract";
 import { Command, commandLine } from "../../controls/command";
 import { Link } from "../../guide/prose";
-import { IS_SITE, REPOSITORY } from "../../shell/site";
+import { docsLink, IS_SITE } from "../../shell/site";
 import { spelledCount } from "../../text/format";
 import { fetchState } from "../live/feed";
 import type { Exercise } from "./exercises";
@@ -50,7 +50,7 @@ function StartCluster({ brokers }: { brokers: number }) {
   return (
     <>
       <p>
-        Start {spelledCount(brokers, "temporary broker")} with <Link to={`${REPOSITORY}#quick-start`}>Ottla</Link>.
+        Start {spelledCount(brokers, "temporary broker")} with <Link to={docsLink("start/install")}>Ottla</Link>.
       </p>
       <Command text={commandLine(["start", "--ephemeral", ...options])} />
       <p>Continue in a second terminal.</p>

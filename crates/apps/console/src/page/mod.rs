@@ -6,6 +6,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
 
+use crate::docs;
+
 pub use bundle::Bundle;
 
 /// The precompressed encodings in order of preference, with their file extensions.
@@ -16,6 +18,11 @@ const IMMUTABLE: &str = "assets/";
 /// Handles `GET` for any path that matches no other route.
 pub(crate) async fn serve(State(bundle): State<Bundle>, uri: Uri, headers: HeaderMap) -> Response {
     let path = uri.path().strip_prefix('/').unwrap_or_default();
+    // The manual has no route of its own, so that the node lets in whoever may load the sign-in form.
+    if let Some(name) = docs::name_in(path) {
+        return docs::serve(name, &uri, relative_root(path)).await;
+    }
+
     if is_route(path) {
         return ([(header::CACHE_CONTROL, "no-cache")], document(&bundle, path)).into_response();
     }
@@ -47,20 +54,26 @@ fn is_route(path: &str) -> bool {
 
 /// Returns `index.html` with a relative `<base>`, so that the page works under any proxy prefix.
 fn document(bundle: &Bundle, path: &str) -> Html<String> {
-    let base = match path.matches('/').count() {
-        0 => "./".to_owned(),
-        depth => "../".repeat(depth),
-    };
+    let base = relative_root(path);
 
     let Some(index) = bundle.file(bundle::INDEX) else {
         return notice(
             &base,
-            "The node is running, but it was built without the explorer's page. Install Node.js 26 or later and start \
-             the node with <code>cargo xtask start</code>.",
+            "The node is running, but it was built without the web pages. To get them, install Node.js 26 or later, \
+             and <a href=\"docs/start/install#without-nodejs\">build Ottla again</a> without \
+             <code>SKIP_OTTLA_WEB</code>. A debug build needs <code>cargo xtask web</code> instead.",
         );
     };
 
     Html(String::from_utf8_lossy(&index).replacen(r#"<base href="/""#, &format!(r#"<base href="{base}""#), 1))
+}
+
+/// Returns the URL of the console's root, relative to the page at `path`.
+fn relative_root(path: &str) -> String {
+    match path.matches('/').count() {
+        0 => "./".to_owned(),
+        depth => "../".repeat(depth),
+    }
 }
 
 fn notice(base: &str, html: &str) -> Html<String> {
@@ -100,6 +113,6 @@ mod tests {
     #[test]
     fn missing_bundle_serves_build_instructions() {
         let Html(text) = document(&Bundle::Dir("/nowhere".into()), "explore/groups");
-        assert!(text.contains("cargo xtask start") && text.contains(r#"<base href="../""#), "{text}");
+        assert!(text.contains("docs/start/install") && text.contains(r#"<base href="../""#), "{text}");
     }
 }

@@ -53,6 +53,15 @@ fn topic_is_created_changed_and_deleted() {
 }
 
 #[test]
+fn manual_needs_no_token() {
+    let cluster = Cluster::start();
+    let (_running, console) = start(&cluster);
+
+    let (status, _, body) = http::get(console.0, "/docs/reference/glossary", &[]);
+    assert!(status == 200 && body.contains(r#"<h2 id="voter">"#), "{body}");
+}
+
+#[test]
 fn cluster_is_described() {
     let cluster = Cluster::start();
     let (_running, console) = start(&cluster);

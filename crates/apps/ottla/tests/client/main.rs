@@ -23,6 +23,7 @@ mod consume;
 mod consumer;
 mod conventions;
 mod demo;
+mod docs;
 mod doctor;
 mod examples;
 mod failures;

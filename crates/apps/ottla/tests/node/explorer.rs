@@ -132,7 +132,7 @@ fn explorer_can_be_disabled() {
 #[test]
 fn dns_rebinding_is_rejected_and_allowed_hosts_are_served() {
     let node = Node::start(&["--ephemeral", "--set", "ottla.http.allowed.hosts=proxy.example"]);
-    for path in ["/", "/explore", "/metrics", "/api/v1/state", "/api/v1/groups", "/healthz/../metrics"] {
+    for path in ["/", "/explore", "/docs/", "/metrics", "/api/v1/state", "/api/v1/groups", "/healthz/../metrics"] {
         let (status, head, body) =
             http::get(node.http, path, &["Host: evil.example:9080", "X-Forwarded-Host: localhost"]);
         assert!(status == 403 && body.contains("ottla.http.allowed.hosts"), "{path}: {head}");

@@ -12,6 +12,7 @@ mod cluster;
 mod config_costs;
 mod console;
 mod crash;
+mod docs;
 mod explorer;
 mod faults;
 mod groups;

@@ -48,14 +48,18 @@ fn every_alert_has_a_runbook_and_a_unit_test() {
     let rules = read(RULES) + &read(TRENDS);
     let tests = read("deploy/monitoring/alerts.test.yml");
     let alerts = values(&rules, "- alert: ");
-    let links = values(&rules, "runbook_url: https://github.com/ottla/ottla/blob/main/");
+    let links = values(&rules, "runbook: ottla docs ");
     assert_eq!(alerts.len(), links.len());
+
+    let console = r#"{{ or $externalLabels.ottla_console "http://localhost:9080" }}"#;
+    let urls = Vec::from_iter(links.iter().map(|link| format!("'{console}/docs/{link}'")));
+    assert_eq!(values(&rules, "runbook_url: "), urls);
 
     let mut sections = Vec::new();
     for (alert, link) in alerts.into_iter().zip(links) {
         assert!(tests.contains(&format!("alertname=\"{alert}\"")), "no unit test fires {alert}");
-        if !link.starts_with("docs/troubleshoot/problems.md#") {
-            assert_eq!(link, format!("{RUNBOOKS}#{}", alert.to_lowercase()));
+        if !link.starts_with("troubleshoot/problems#") {
+            assert_eq!(link, format!("troubleshoot/alerts#{}", alert.to_lowercase()));
             sections.extend(alert.strip_prefix("Ottla"));
         }
     }

@@ -8,7 +8,7 @@ import { Cluster } from "../../../guide/drawings";
 import { type DrawingProps, Figure } from "../../../guide/figure";
 import { CommonBelief, Link } from "../../../guide/prose";
 import type { Script } from "../../../guide/script";
-import { IS_SITE, REPOSITORY } from "../../../shell/site";
+import { IS_SITE } from "../../../shell/site";
 import { Concepts } from "./concepts";
 import * as designs from "./designs";
 import { PlainDetails } from "./details";
@@ -51,8 +51,8 @@ export function Introduction() {
       />
       <p class="real" role="note">
         <b>This is not an animation.</b> Every figure runs the real server and client code of{" "}
-        <Link to={REPOSITORY}>Ottla</Link>, which is compatible with Kafka{IS_SITE && ", in your browser"}. Only the
-        clock, the network and the disks are simulated. Know Kafka already?{" "}
+        <Link to="docs/">Ottla</Link>, which is compatible with Kafka{IS_SITE && ", in your browser"}. Only the clock,
+        the network and the disks are simulated. Know Kafka already?{" "}
         <Link to="explore/cluster">See all of it at once</Link>.
       </p>
       <p>

@@ -108,6 +108,7 @@ const WITHOUT_NAMES: &[&str] = &[
     "cluster voter",
     "completion",
     "console",
+    "docs",
     "fault kill-node",
     "fault start-node",
     "fault stop-node",

@@ -11,7 +11,7 @@ const HEADER: &str = "\
 # Generated from the code by `cargo xtask docs`. Do not edit.
 #
 # Records Ottla's metrics under the names that the JMX exporter and kafka_exporter use, so that alerts and dashboards
-# for Apache Kafka keep working. See docs/reference/monitoring.md.
+# for Apache Kafka keep working. See `ottla docs reference/monitoring`.
 groups:
 ";
 

@@ -22,7 +22,7 @@ fn only_probes_and_the_sign_in_page_are_open_and_acls_apply() {
 }
 
 fn anonymous_visitors(cluster: &Secured) {
-    for line in ["GET /healthz", "GET /readyz", "GET /"] {
+    for line in ["GET /healthz", "GET /readyz", "GET /", "GET /docs/operate/security", "GET /docs/?q=login"] {
         assert_eq!(cluster.https("http", line, &[], "").0, 200, "{line}");
     }
     let http = ["/metrics", "/api/v1/groups", "/api/v1/groups/g", "/api/v1/state", "/api/v1/sim", "/api/v1/other"];
