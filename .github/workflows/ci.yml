@@ -21,7 +21,7 @@ jobs:
       matrix:
         include:
           - xtask: format imports ruff mypy shellcheck go-vet idioms docs workflows
-          - xtask: codegen web
+          - xtask: codegen web install
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:

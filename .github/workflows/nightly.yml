@@ -44,6 +44,7 @@ jobs:
             apt: postgresql
           - xtask: client
           - xtask: fixtures
+          - xtask: install
           - xtask: deploy
             prefix: .ci/as-root
             micromamba: true

@@ -33,10 +33,11 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Check that Cargo.toml has the tag's version, and that the changelog has its date
+      - name: Check that Cargo.toml has the tag's version and this repository, and that the changelog has its date
         if: github.event_name == 'push'
         run: |
           grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+          grep -Fx "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" Cargo.toml
           grep -Ex "## ${GITHUB_REF_NAME#v} \([0-9-]{10}\)" CHANGELOG.md
       - uses: actions/setup-python@v6
       - uses: actions/setup-node@v6

@@ -7,6 +7,8 @@ mod codegen;
 mod dist;
 mod imports;
 mod lints;
+#[path = "../../crates/apps/console/build/npm.rs"]
+mod npm;
 mod process;
 mod start;
 mod steps;
@@ -45,16 +47,17 @@ Usage: cargo xtask COMMAND
       Take the screenshots in docs/ again. Needs Node.js, Chromium and ffmpeg.
 
   web
-      Build the web pages into web/dist. The next `cargo build` embeds them.
+      Build the web pages into web/dist, from where a debug build serves them. Other builds make and embed their own.
 
   site [--check]
       Build the explorer and the documentation as a static site in target/site. Needs Node.js, Python and xz.
       --check also tests the site in Chromium and compares 100 simulations with the native build.
 
-  dist [archives] [packages] [images] [--target TARGET]... [--profile NAME] [--binary FILE]
+  dist [archives] [packages] [images] [--target TARGET]... [--profile NAME] [--binary FILE] [--glibc VERSION]
       Build a release in target/dist, with licence notices, an SBOM and checksums. See docs/internals/releasing.md.
       The packages and images are made from the archives in that directory. Without a step, all three run.
       --target selects the archives, --profile replaces the release profile, and --binary packs an existing binary.
+      --glibc is the oldest glibc on which the binaries must run, instead of 2.17.
 
   codegen [--definitions DIR] [--check]
       Generate crates/core/protocol/src/messages from Apache Kafka's message definitions, which Maven downloads unless
@@ -69,7 +72,7 @@ fn main() -> Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     match args.as_slice() {
-        ["start", args @ ..] => start::run(&workspace, args),
+        ["start", args @ ..] => start::run(args),
         ["test", names @ ..] => suites::TEST.run(&workspace, names),
         ["check", names @ ..] => suites::CHECK.run(&workspace, names),
         ["soak", names @ ..] => suites::SOAK.run(&workspace, names),

@@ -27,7 +27,16 @@ pub(crate) struct Step {
 #[derive(Clone, Copy)]
 enum Action {
     Call(fn(&Workspace) -> Result<()>),
-    Pytest,
+    Pytest(Binary),
+}
+
+/// The binary that the tests of a pytest step run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Binary {
+    /// [`Workspace::test_binary`].
+    Shared,
+    /// The tests build one themselves.
+    Own,
 }
 
 /// The error of a step that cannot download what it needs. The step is skipped, unless the run is strict.
@@ -53,7 +62,12 @@ impl Step {
 
     /// Returns a step that runs the tests in `conformance/` that have its name as their marker.
     pub(crate) const fn pytest(name: &'static str, description: &'static str) -> Self {
-        Self { name, description, tools: &[], action: Action::Pytest }
+        Self { name, description, tools: &[], action: Action::Pytest(Binary::Shared) }
+    }
+
+    /// Like [`Self::pytest`], for tests that build Ottla themselves.
+    pub(crate) const fn pytest_with_own_binary(name: &'static str, description: &'static str) -> Self {
+        Self { name, description, tools: &[], action: Action::Pytest(Binary::Own) }
     }
 
     pub(crate) const fn needs(self, tools: &'static [Tool]) -> Self {
@@ -99,7 +113,7 @@ impl Suite {
         let name = step.name;
         let result = match step.action {
             Action::Call(run) => run(workspace),
-            Action::Pytest => self.run_pytest(workspace, name, skips),
+            Action::Pytest(binary) => self.run_pytest(workspace, name, binary, skips),
         };
         match result {
             Ok(()) => Ok("passed".to_owned()),
@@ -108,7 +122,7 @@ impl Suite {
         }
     }
 
-    fn run_pytest(&self, workspace: &Workspace, name: &str, skips: Skips) -> Result<()> {
+    fn run_pytest(&self, workspace: &Workspace, name: &str, binary: Binary, skips: Skips) -> Result<()> {
         let mut markers = name.replace('-', "_");
         if !self.is_long {
             markers.push_str(" and not soak");
@@ -119,7 +133,10 @@ impl Suite {
         if skips == Skips::Fail {
             pytest.arg("--strict-prerequisites");
         }
-        pytest.env("OTTLA_BINARY", workspace.test_binary()?).run()
+        if binary == Binary::Shared {
+            pytest.env("OTTLA_BINARY", workspace.test_binary()?);
+        }
+        pytest.run()
     }
 
     fn print_help(&self) {

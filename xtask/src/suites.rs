@@ -51,6 +51,8 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("workflows", "actionlint", lints::workflows).needs(&[GO]),
         Step::new("codegen", "the generated messages are current", lints::codegen).needs(&[JAVA, MAVEN]),
         Step::new("web", "TypeScript types, lints, formatting and unit tests", web::check).needs(&[NODE]),
+        Step::pytest_with_own_binary("install", "the build script that builds the web pages")
+            .needs(&[CC, NODE, PYTHON]),
         Step::new("clippy", "Rust lints", lints::clippy).needs(&[CC]),
         TESTS,
         SIMULATION,
@@ -97,6 +99,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(JAVA_TOOLS),
         Step::pytest("fixtures", "the packages for pytest, Node.js and JUnit, with their guide's examples")
             .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
+        Step::pytest_with_own_binary("install", "`cargo install` and the archive, each in an empty home directory")
+            .needs(&[CC, CHROMIUM, NODE, PYTHON]),
         Step::pytest("deploy", "the image, chart, Compose file and unit, with rolling restarts")
             .needs(&[CC, OPENSSL, PYTHON]),
         Step::pytest("checklist", "the production checklist, and the replacement of a node")

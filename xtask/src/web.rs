@@ -1,44 +1,23 @@
-//! The web pages: the bundle that the node embeds, its tests, and the static site.
+//! The web pages: the bundle that a debug build serves, its tests, and the static site.
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::SystemTime;
 
 use anyhow::Result;
 
+use crate::npm;
 use crate::process::Run as _;
 use crate::tools::{self, CHROMIUM, FFMPEG, NODE, PYTHON, XZ};
 use crate::workspace::Workspace;
 
 const WASM_TARGET: &str = "wasm32-unknown-unknown";
-/// The bundle's inputs, relative to `web/`. The scenario and challenge files are included, because the menus show their
-/// titles.
-const SOURCES: [&str; 8] = [
-    "src",
-    "../crates/apps/explorer/challenges",
-    "../crates/apps/explorer/scenarios",
-    "index.html",
-    "package.json",
-    "package-lock.json",
-    "tsconfig.json",
-    "vite.config.ts",
-];
 
-/// Returns when the bundle was built, or `None` if it does not exist.
-pub(crate) fn built_at(workspace: &Workspace) -> Option<SystemTime> {
-    last_modified(&workspace.root.join("web/dist/index.html"))
-}
-
-/// Returns whether the bundle is missing or older than one of its inputs.
-pub(crate) fn is_stale(workspace: &Workspace) -> bool {
-    SOURCES.iter().any(|source| last_modified(&workspace.root.join("web").join(source)) > built_at(workspace))
-}
-
-/// Builds `web/dist`.
+/// Builds `web/dist`, for debug builds and for the published crate.
 pub(crate) fn build(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;
-    npm(workspace, &["run", "--silent", "build", "--", "--logLevel", "warn"]).run()
+    npm::build(&workspace.root.join("web")).run()
 }
 
 /// Runs the TypeScript compiler, ESLint, Prettier and the unit tests.
@@ -67,7 +46,10 @@ pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
     tools::require([PYTHON, XZ])?;
     tools::require_rust_target(WASM_TARGET)?;
     workspace.cargo(&["build", "--package", "ottla-wasm", "--profile", "wasm", "--target", WASM_TARGET])?;
-    npm(workspace, &["run", "--silent", "build", "--", "--mode", "site", "--logLevel", "warn"]).run()?;
+    npm::build(&workspace.root.join("web"))
+        .args(["--mode", "site"])
+        .env("CARGO_TARGET_DIR", &workspace.target)
+        .run()?;
     let mut mdbook = workspace.command(tools::mdbook(workspace)?, &["build", ".config/mdbook", "--dest-dir"]);
     mdbook.arg(workspace.target.join("site/docs")).run()?;
 
@@ -94,22 +76,18 @@ pub(crate) fn install_packages(workspace: &Workspace) -> Result<()> {
     // npm writes `node_modules/.package-lock.json` last, so its timestamp marks the last complete installation.
     let web = workspace.root.join("web");
     if last_modified(&web.join("node_modules/.package-lock.json")) < last_modified(&web.join("package-lock.json")) {
-        npm(workspace, &["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"]).run()?;
+        npm::install(&web).run()?;
     }
     Ok(())
 }
 
-/// Returns an npm command without standard input, so that npm cannot consume input meant for the node that `start` runs
-/// afterwards.
 fn npm(workspace: &Workspace, args: &[&str]) -> Command {
     let mut command = workspace.command("npm", args);
-    command.current_dir(workspace.root.join("web")).stdin(Stdio::null());
+    command.current_dir(workspace.root.join("web"));
     command
 }
 
-/// Returns the latest modification time of a file or directory tree, or `None` if it does not exist.
-fn last_modified(path: &Path) -> Option<SystemTime> {
-    let own = fs::metadata(path).ok()?.modified().ok()?;
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    entries.filter_map(|entry| last_modified(&entry.path())).chain([own]).max()
+/// Returns `None` if the file does not exist.
+fn last_modified(file: &Path) -> Option<SystemTime> {
+    fs::metadata(file).ok()?.modified().ok()
 }

@@ -8,43 +8,39 @@ use anyhow::{Context, Result, ensure};
 
 use super::platform::{Platform, System};
 use super::test_cluster::TestCluster;
-use super::{VERSION, pgo, recreate_dir};
+use super::{Options, VERSION, pgo, recreate_dir};
 use crate::process::Run as _;
 use crate::workspace::Workspace;
-use crate::{tools, web};
+use crate::{npm, tools};
 
-/// The oldest glibc that the Linux binaries run on. Rust's standard library supports no older one.
-const GLIBC: &str = "2.17";
 /// The file name prefix of the web bundle's entry script. Only a binary that embeds the bundle contains this string.
 const BUNDLE_MARKER: &[u8] = b"assets/index-";
 /// Each codec has code that depends on the processor or on the C compiler.
 const CODECS: [&str; 4] = ["gzip", "snappy", "lz4", "zstd"];
 
-pub(super) fn build(workspace: &Workspace, platform: Platform, profile: &str) -> Result<PathBuf> {
-    if web::is_stale(workspace) {
-        web::build(workspace)?;
-    }
+pub(super) fn build(workspace: &Workspace, platform: Platform, options: &Options<'_>) -> Result<PathBuf> {
     // A profile fits only the target on which it was recorded, and training under emulation would distort it.
-    if profile != "release" || platform != Platform::host()? || platform.system != System::Glibc {
-        return compile(workspace, platform, profile, &[]);
+    if options.profile != "release" || platform != Platform::host()? || platform.system != System::Glibc {
+        return compile(workspace, platform, options, &[]);
     }
     let dir = workspace.target.join("pgo");
     // Zig cannot link the profiler's runtime. All else must stay the same, or the names in the profile would differ.
     let flags = [&format!("-Cprofile-generate={}", dir.display()), "-Clinker=cc"];
-    let instrumented = compile(workspace, platform, profile, &flags)?;
+    let instrumented = compile(workspace, platform, options, &flags)?;
     recreate_dir(&dir)?;
     let merged = pgo::train(platform, &instrumented, &dir)?;
-    compile(workspace, platform, profile, &[&format!("-Cprofile-use={}", merged.display())])
+    compile(workspace, platform, options, &[&format!("-Cprofile-use={}", merged.display())])
 }
 
-fn compile(workspace: &Workspace, platform: Platform, profile: &str, rustc_flags: &[&str]) -> Result<PathBuf> {
+fn compile(workspace: &Workspace, platform: Platform, options: &Options<'_>, rustc_flags: &[&str]) -> Result<PathBuf> {
+    let Options { profile, glibc, .. } = *options;
     let target = platform.target();
     tools::require_rust_target(target)?;
     let mut build = workspace.command("cargo", &["build", "--target", target]);
     if platform.system != System::MacOs {
         // Zig compiles the C libraries and links against musl or any version of glibc, for any processor.
         build = tools::cargo_zigbuild(workspace)?;
-        let suffix = if platform.system == System::Glibc { format!(".{GLIBC}") } else { String::new() };
+        let suffix = if platform.system == System::Glibc { format!(".{glibc}") } else { String::new() };
         build.args(["--target", &format!("{target}{suffix}")]);
     }
     if !rustc_flags.is_empty() {
@@ -56,12 +52,16 @@ fn compile(workspace: &Workspace, platform: Platform, profile: &str, rustc_flags
 }
 
 /// Rejects a binary that has another version, lacks the web pages, needs the wrong libraries, or does not work.
-pub(super) fn check(platform: Platform, binary: &Path) -> Result<()> {
+pub(super) fn check(platform: Platform, binary: &Path, glibc: &str) -> Result<()> {
     let path = binary.display();
     let version = platform.command(binary, &["--version"])?.read()?;
     ensure!(version == format!("ottla {VERSION}"), "{path} is {version}, but this checkout is ottla {VERSION}");
     let has_bundle = fs::read(binary)?.windows(BUNDLE_MARKER.len()).any(|bytes| bytes == BUNDLE_MARKER);
-    ensure!(has_bundle, "{path} does not embed the web pages; run `cargo xtask web` before a release build");
+    ensure!(
+        has_bundle,
+        "{path} does not embed the web pages; build it with --release, and without {}",
+        npm::SKIP_VARIABLE
+    );
     if platform.system == System::Musl {
         let dynamic = Command::new("readelf").arg("--dynamic").arg(binary).read()?;
         ensure!(!dynamic.contains("(NEEDED)"), "{path} needs shared libraries, but must be static");
@@ -69,7 +69,10 @@ pub(super) fn check(platform: Platform, binary: &Path) -> Result<()> {
     if platform.system == System::Glibc {
         let versions = Command::new("readelf").args(["--version-info", "--wide"]).arg(binary).read()?;
         let needed = newest_glibc(&versions).with_context(|| format!("{path} is not linked against glibc"))?;
-        ensure!(numbers(needed) <= numbers(GLIBC), "{path} needs glibc {needed}, but a release must run on {GLIBC}");
+        ensure!(
+            numbers(needed) <= numbers(glibc),
+            "{path} needs glibc {needed}, but must run on {glibc}; --glibc changes that"
+        );
     }
 
     TestCluster::run(platform, binary, 1, produce_and_consume)?;

@@ -126,7 +126,7 @@ fn crates(workspace: &Workspace) -> Result<Components> {
             // Old crates separate alternatives with a slash.
             license: required(package, "license")?.split('/').map(str::trim).collect::<Vec<_>>().join(" OR "),
             authors: (!authors.is_empty()).then(|| authors.join(", ")),
-            url: package["repository"].as_str().map(str::to_owned),
+            url: package["repository"].as_str().filter(|url| !url.is_empty()).map(str::to_owned),
             license_texts: license_texts(&dir, false)?,
             dependencies,
             is_own: package["source"].is_null(),

@@ -12,6 +12,8 @@ use crate::process::Run as _;
 use crate::tools::{self, BUSYBOX};
 use crate::workspace::Workspace;
 
+/// Empty while the repository has no public address.
+const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
 /// Each image's name, and the options with which `deploy/image/build` builds it.
 const IMAGES: [(&str, &[&str]); 2] = [("ottla", &[]), ("ottla-compat", &["--compat"])];
 
@@ -43,12 +45,12 @@ pub(super) fn build(workspace: &Workspace, archive: &Path, dist: &Path) -> Resul
 
 /// Returns a Containerfile that adds the licences and the labels of a release to an image.
 fn release_layer(image: &str) -> String {
-    let source = env!("CARGO_PKG_REPOSITORY");
-    format!(
-        "FROM {image}\n\
-         COPY LICENSE {NOTICES} {SBOM} /usr/share/doc/ottla/\n\
-         LABEL org.opencontainers.image.version={VERSION} org.opencontainers.image.source={source}\n"
-    )
+    let mut labels = format!("org.opencontainers.image.version={VERSION}");
+    if !REPOSITORY.is_empty() {
+        labels.push_str(&format!(" org.opencontainers.image.source={REPOSITORY}"));
+    }
+
+    format!("FROM {image}\nCOPY LICENSE {NOTICES} {SBOM} /usr/share/doc/ottla/\nLABEL {labels}\n")
 }
 
 fn builder() -> OsString {

@@ -28,6 +28,8 @@ const STEPS: [&str; 3] = ["archives", "packages", "images"];
 const NOTICES: &str = "THIRD-PARTY-NOTICES.txt";
 const SBOM: &str = "ottla.cdx.json";
 const CHECKSUMS: &str = "SHA256SUMS";
+/// The oldest glibc that the Linux binaries of a release run on. Rust's standard library supports no older one.
+const GLIBC: &str = "2.17";
 
 struct Options<'a> {
     steps: Vec<&'a str>,
@@ -35,6 +37,8 @@ struct Options<'a> {
     profile: &'a str,
     /// An existing binary for the only platform.
     binary: Option<PathBuf>,
+    /// The oldest glibc on which the binaries must run.
+    glibc: &'a str,
 }
 
 /// Writes the release to `dist` in the target directory.
@@ -59,9 +63,8 @@ pub(crate) fn run(workspace: &Workspace, args: &[&str]) -> Result<()> {
 
     if includes("archives") {
         for &platform in &options.platforms {
-            let binary =
-                options.binary.clone().map_or_else(|| binary::build(workspace, platform, options.profile), Ok)?;
-            binary::check(platform, &binary)?;
+            let binary = options.binary.clone().map_or_else(|| binary::build(workspace, platform, &options), Ok)?;
+            binary::check(platform, &binary, options.glibc)?;
             archive::pack(workspace, platform, &binary, &dist)?;
         }
     }
@@ -88,13 +91,18 @@ pub(crate) fn run(workspace: &Workspace, args: &[&str]) -> Result<()> {
 
 impl<'a> Options<'a> {
     fn parse(mut args: &[&'a str]) -> Result<Self> {
-        let mut options = Self { steps: Vec::new(), platforms: Vec::new(), profile: "release", binary: None };
+        let mut options =
+            Self { steps: Vec::new(), platforms: Vec::new(), profile: "release", binary: None, glibc: GLIBC };
         while let [arg, rest @ ..] = args {
             args = rest.get(1..).unwrap_or_default();
             match (*arg, rest.first()) {
                 ("--target", Some(target)) => options.platforms.push(Platform::from_target(target)?),
                 ("--profile", Some(profile)) => options.profile = profile,
                 ("--binary", Some(binary)) => options.binary = Some(std::path::absolute(binary)?),
+                ("--glibc", Some(version)) => {
+                    ensure!(is_glibc_version(version), "--glibc takes a version such as {GLIBC}, not `{version}`");
+                    options.glibc = version;
+                }
                 (step, _) if STEPS.contains(&step) => {
                     options.steps.push(step);
                     args = rest;
@@ -111,6 +119,10 @@ impl<'a> Options<'a> {
         ensure!(options.binary.is_none() || options.platforms.len() == 1, "--binary takes only one --target");
         Ok(options)
     }
+}
+
+fn is_glibc_version(text: &str) -> bool {
+    text.strip_prefix("2.").is_some_and(|minor| minor.parse::<u32>().is_ok())
 }
 
 /// Lists the checksums of the files directly in `dist`. The Maven repository has its own.

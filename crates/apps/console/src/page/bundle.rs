@@ -5,15 +5,13 @@ use std::path::PathBuf;
 
 pub(super) const INDEX: &str = "index.html";
 
-#[derive(rust_embed::Embed)]
-#[folder = "bundle"]
-#[allow_missing = true]
-struct BuiltIn;
+// Declares `BuiltIn`.
+include!(concat!(env!("OUT_DIR"), "/built_in.rs"));
 
 /// The source of the page's files.
 #[derive(Debug, Clone)]
 pub enum Bundle {
-    /// `web/dist`, which may be empty. Release builds embed it; debug builds read it from the source tree.
+    /// The pages that the build script provides, if any. Release builds embed them; debug builds read `web/dist`.
     BuiltIn,
     /// A directory that is read on every request.
     Dir(PathBuf),
