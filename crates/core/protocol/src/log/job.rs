@@ -154,6 +154,9 @@ pub struct LogRead {
 pub enum Verification {
     /// It verifies all of them.
     Required,
+    /// Like [`Self::Required`], but it returns the copy that it has verified, while the node has memory for such copies.
+    /// This saves a second read for a connection that must encrypt the batches.
+    InMemory,
     /// It verifies those that no other such read has verified [recently](Self::RECENT_MS).
     Shared {
         /// When the read was issued, in µs on the node's monotonic clock.

@@ -56,13 +56,33 @@ struct Range {
     end: u64,
     next_offset: Offset,
     time: Option<Timestamp>,
+    /// The file's bytes from `start` on, if they have been read into memory. They may extend beyond `end`.
+    copy: Option<Bytes>,
 }
 
 impl Range {
     /// Returns the range of the batch that `cursor` has just returned.
     fn of(cursor: &BatchCursor<'_>, batch: &BatchInfo) -> Self {
         let start = Boundary::new(batch.position, cursor.previous_end);
-        Self { start, end: batch.end(), next_offset: batch.header.next_offset(), time: batch.header.first_timestamp() }
+        let time = batch.header.first_timestamp();
+        Self { start, end: batch.end(), next_offset: batch.header.next_offset(), time, copy: None }
+    }
+
+    /// Reads the range into memory before it is verified, so that the verified bytes are the returned ones. If that
+    /// fails, the verification reads the file, and ends the range before the unreadable sector.
+    fn copy_from(&mut self, segment: &Segment) -> Result<(), StorageError> {
+        self.copy = slice(segment, self)?.read_into_memory().ok();
+        Ok(())
+    }
+
+    fn to_bytes(&self, segment: &Segment) -> Result<Bytes, StorageError> {
+        let slice = slice(segment, self)?;
+        let len_bytes = slice.len_bytes as usize;
+        match &self.copy {
+            // The range grows if a damaged index has ended it within a batch.
+            Some(copy) if len_bytes <= copy.len() => Ok(copy.slice(..len_bytes)),
+            Some(_) | None => segment.check_read(slice.read_into_memory(), segment.path()),
+        }
     }
 }
 
@@ -101,6 +121,9 @@ impl Log {
 
         let claim = self.claim(read, &segment, &range);
         if let Some(from) = self.first_unverified(read, &mut range, claim.as_ref()) {
+            if matches!(to, Destination::Memory) {
+                range.copy_from(&segment)?;
+            }
             self.verify(&segment, &mut range, from, read.with_aborted)?;
         }
 
@@ -116,13 +139,11 @@ impl Log {
 
         let records = match to {
             Destination::Socket if !segment.is_shrinking() => {
-                slice(&segment, &range)?.into_records(&self.shared.open_files, &segment.read_handle)
+                let records = slice(&segment, &range)?.into_records(&self.shared.open_files, &segment.read_handle);
+                segment.check_read(records, segment.path())?
             }
-            Destination::Socket | Destination::Memory => {
-                slice(&segment, &range)?.read_into_memory().map(Records::Memory)
-            }
+            Destination::Socket | Destination::Memory => Records::Memory(range.to_bytes(&segment)?),
         };
-        let records = segment.check_read(records, segment.path())?;
 
         let Range { end, next_offset, time, .. } = range;
         let is_sequential = claim.as_ref().is_some_and(|claim| claim.is_sequential);
@@ -183,8 +204,9 @@ impl Log {
             match self.locate(&read, offsets.end, &segments)? {
                 Located::Batches(segment, mut range) => {
                     let start = range.start;
+                    range.copy_from(&segment)?;
                     self.verify(&segment, &mut range, start, false)?;
-                    segment.check_read(slice(&segment, &range)?.read_into_memory(), segment.path())
+                    range.to_bytes(&segment)
                 }
                 Located::Gap(next_offset) => Ok(gap_batch(&(from..next_offset), None)),
                 Located::Nothing(_) => Ok(Bytes::new()),
@@ -208,6 +230,9 @@ impl Log {
         let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
         let mut verifier = Verifier::new(segment.file()?, self.expected(segment), from);
         verifier.limit_read_ahead(range.end);
+        if let Some(copy) = &range.copy {
+            verifier.use_copy(range.start.position, copy.clone());
+        }
 
         let mut end = from;
         while end.position < range.end {

@@ -1,6 +1,6 @@
 //! Dispatches the engine's disk jobs.
 
-use ottla_protocol::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError};
+use ottla_protocol::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError, Verification};
 use ottla_protocol::records::Records;
 
 use super::LogManager;
@@ -143,11 +143,19 @@ impl LogManager {
                 break;
             }
 
-            let result = self.read_to(read, to);
+            let keeps_copy = read.verification == Verification::InMemory && self.copies.has_room_for(read.max_bytes);
+            let result = if keeps_copy {
+                self.read_to(read, Destination::Memory).map(|slice| self.copies.hold(slice))
+            } else {
+                self.read_to(read, to)
+            };
+
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
 
-            if let (Destination::Socket, Ok(ReadSlice { records: Records::Memory(bytes), .. })) = (to, &result) {
+            if !keeps_copy
+                && let (Destination::Socket, Ok(ReadSlice { records: Records::Memory(bytes), .. })) = (to, &result)
+            {
                 copied_bytes += bytes.len();
             }
             results.push(result);

@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod cleaning;
+mod copies;
 mod erasing;
 mod failed_flush;
 mod futures;
@@ -107,6 +108,7 @@ pub struct LogManager {
     disk: Arc<dyn Disk>,
     open_files: Arc<OpenFiles>,
     verified: Arc<VerifiedRanges>,
+    copies: copies::Copies,
     cluster_id: String,
     /// The directories in `log.dirs`, followed by the metadata log directory if it is not one of them.
     log_dirs: Vec<Arc<LogDir>>,
@@ -181,6 +183,7 @@ impl LogManager {
             disk,
             open_files,
             verified: Arc::default(),
+            copies: copies::Copies::default(),
             cluster_id,
             log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
             data_dir_count,

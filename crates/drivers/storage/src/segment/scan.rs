@@ -63,11 +63,23 @@ pub(crate) struct BatchScanner {
     window_start: u64,
     /// The position beyond which CRCs are verified with small reads.
     read_ahead_end: u64,
+    /// A part of the file that the caller has read already.
+    copy: Bytes,
+    copy_start: u64,
 }
 
 impl BatchScanner {
     pub(crate) fn new(file: Arc<dyn DiskFile>, position: u64, end: u64) -> Self {
-        Self { file, position, end, window: Vec::new(), window_start: 0, read_ahead_end: end }
+        Self {
+            file,
+            position,
+            end,
+            window: Vec::new(),
+            window_start: 0,
+            read_ahead_end: end,
+            copy: Bytes::new(),
+            copy_start: 0,
+        }
     }
 
     /// Continues the scan at `position`.
@@ -78,6 +90,12 @@ impl BatchScanner {
     /// Reads little beyond file position `end` when verifying CRCs.
     pub(super) const fn limit_read_ahead(&mut self, end: u64) {
         self.read_ahead_end = end;
+    }
+
+    /// Takes the bytes from file position `start` on from `copy`, instead of reading them.
+    pub(super) fn use_copy(&mut self, start: u64, copy: Bytes) {
+        self.copy_start = start;
+        self.copy = copy;
     }
 
     /// Returns the read size for verifying the CRCs at `position`.
@@ -94,8 +112,8 @@ impl BatchScanner {
 
     /// Returns the bytes from `position` on that have already been read.
     pub(super) fn buffered(&self, position: u64) -> &[u8] {
-        let at = position.checked_sub(self.window_start).and_then(|at| usize::try_from(at).ok());
-        at.and_then(|at| self.window.get(at..)).unwrap_or_default()
+        let copied = rest_from(position, &self.copy, self.copy_start);
+        if copied.is_empty() { rest_from(position, &self.window, self.window_start) } else { copied }
     }
 
     /// Returns the position of the next batch.
@@ -170,8 +188,8 @@ impl BatchScanner {
         let mut crc = 0;
         while at < end {
             // Use up the window before it is refilled, so that no byte is read twice.
-            let window_end = self.window_start + self.window.len() as u64;
-            let to = if (self.window_start..window_end).contains(&at) { end.min(window_end) } else { end };
+            let buffered_bytes = self.buffered(at).len() as u64;
+            let to = if buffered_bytes > 0 { end.min(at + buffered_bytes) } else { end };
             let len = usize::try_from(to - at).unwrap_or(usize::MAX).min(CHECKSUM_READ_BYTES);
             crc = crc32c_append(crc, self.bytes(at, len, self.read_ahead_bytes(at))?);
             at += len as u64;
@@ -180,33 +198,36 @@ impl BatchScanner {
         Ok(crc)
     }
 
-    /// Returns `len` bytes at `position`. If they are outside the window, refills it with a read of `read_bytes`.
+    /// Returns `len` bytes at `position`. If they have not been read, refills the window with a read of `read_bytes`.
     fn bytes(&mut self, position: u64, len: usize, read_bytes: usize) -> io::Result<&[u8]> {
-        let held = position.checked_sub(self.window_start).and_then(|at| usize::try_from(at).ok());
-        let at = match held.filter(|at| at.saturating_add(len) <= self.window.len()) {
-            Some(at) => at,
-            None => {
-                let remaining = usize::try_from(self.end.saturating_sub(position)).unwrap_or(usize::MAX);
-                let window_bytes = read_bytes.max(len).min(remaining);
-                if window_bytes > self.window.len() {
-                    self.window = vec![0; window_bytes];
-                }
+        if self.buffered(position).len() >= len {
+            return Ok(&self.buffered(position)[..len]);
+        }
 
-                self.window.truncate(window_bytes);
-                self.window_start = position;
+        let remaining = usize::try_from(self.end.saturating_sub(position)).unwrap_or(usize::MAX);
+        let window_bytes = read_bytes.max(len).min(remaining);
+        if window_bytes > self.window.len() {
+            self.window = vec![0; window_bytes];
+        }
 
-                let mut read = self.file.read_at(position, &mut self.window);
-                if read.is_err() && self.window.len() > len {
-                    // Only the read-ahead may have met a bad sector.
-                    self.window.truncate(len);
-                    read = self.file.read_at(position, &mut self.window);
-                }
+        self.window.truncate(window_bytes);
+        self.window_start = position;
 
-                self.window.truncate(*read.as_ref().unwrap_or(&0));
-                read?;
-                0
-            }
-        };
-        self.window.get(at..at + len).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+        let mut read = self.file.read_at(position, &mut self.window);
+        if read.is_err() && self.window.len() > len {
+            // Only the read-ahead may have met a bad sector.
+            self.window.truncate(len);
+            read = self.file.read_at(position, &mut self.window);
+        }
+
+        self.window.truncate(*read.as_ref().unwrap_or(&0));
+        read?;
+        self.window.get(..len).ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
     }
+}
+
+/// Returns what `buffer`, which starts at file position `start`, has from `position` on.
+fn rest_from(position: u64, buffer: &[u8], start: u64) -> &[u8] {
+    let at = position.checked_sub(start).and_then(|at| usize::try_from(at).ok());
+    at.and_then(|at| buffer.get(at..)).unwrap_or_default()
 }

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use ottla_protocol::log::{LogConfig, LogRead, ReadSlice, StorageError, StorageErrorKind, Verification};
+use ottla_protocol::log::{
+    DiskJob, DiskReport, LogConfig, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification,
+};
 use ottla_storage::{LogManager, MemDisk};
 
 use crate::support::*;
@@ -131,4 +133,57 @@ fn a_read_is_sequential_only_if_it_promptly_continues_another() {
         assert!(!f.read(2, 2, 0).unwrap().is_sequential);
         assert_eq!(f.read(from, 2, now_us).unwrap().is_sequential, expected, "from {from} at {now_us} µs");
     }
+}
+
+/// Executes the reads of one fetch over TLS.
+fn fetch_in_memory(node: &LogManager, read: LogRead, partitions: usize) -> Vec<ReadSlice> {
+    let reads = vec![LogRead { verification: Verification::InMemory, ..read }; partitions];
+    let Some(DiskReport::Read(_, results)) = node.execute(DiskJob::Read(Ticket(1), reads, u64::MAX)) else {
+        panic!("a read reports its results")
+    };
+    results.into_iter().map(Result::unwrap).collect()
+}
+
+#[test]
+fn a_verification_in_memory_reads_the_batches_once() {
+    let f = Fixture::new();
+    let before = f.disk.read_bytes();
+    let slices = fetch_in_memory(&f.node, f.request(2, 4, 0), 1);
+
+    assert_eq!((f.disk.read_bytes() - before) / u64::from(f.batch_bytes), 4);
+    assert_eq!(slices[0].records, f.read(2, 4, 0).unwrap().records);
+}
+
+#[test]
+fn a_verification_in_memory_ends_before_a_damaged_or_unreadable_batch() {
+    for is_unreadable in [false, true] {
+        let f = Fixture::new();
+        let position = 5 * u64::from(f.batch_bytes) + 50_000;
+        if is_unreadable {
+            f.disk.make_unreadable(Path::new(SEGMENT), position..position + 1).unwrap();
+        } else {
+            f.damage(5);
+        }
+
+        let slices = fetch_in_memory(&f.node, f.request(2, 6, 0), 1);
+        assert_eq!(slices[0].next_offset, at(5));
+        assert_eq!(slices[0].records, f.read(2, 3, 0).unwrap().records);
+    }
+}
+
+#[test]
+fn unread_copies_take_limited_memory_and_do_not_shorten_a_fetch() {
+    let harness = Harness::real("copies");
+    let node = harness.start();
+    open(&node, LogConfig::default());
+    append(&node, (0..END).map(|offset| large(offset, VALUE_BYTES)).collect()).unwrap();
+    let read = Fixture::new().request(0, 10, 0);
+    let copies = |slices: &[ReadSlice]| slices.iter().filter(|slice| slice.records.in_memory().is_some()).count();
+
+    let unread = fetch_in_memory(&node, read, 50);
+    assert_eq!((unread.len(), copies(&unread)), (50, 16));
+    assert_eq!(copies(&fetch_in_memory(&node, read, 50)), 0);
+
+    drop(unread);
+    assert_eq!(copies(&fetch_in_memory(&node, read, 1)), 1);
 }

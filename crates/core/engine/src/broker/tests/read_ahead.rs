@@ -57,3 +57,10 @@ fn nothing_is_read_ahead_after_a_seek_a_small_read_or_the_last_records() {
         assert!(f.take_read_job().is_none());
     }
 }
+
+#[test]
+fn a_fetch_over_tls_keeps_the_copy_that_it_verifies() {
+    let mut f = Fixture::unopened(&[1, 2], &[("listener.security.protocol.map", "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT")]);
+    f.opened();
+    assert_eq!(f.serve_fetch(slice(LARGE_BYTES, 4, false)).verification, Verification::InMemory);
+}

@@ -80,7 +80,12 @@ impl Fetch {
             }
 
             let replica = view.replicas.get(found.log).expect("the lookup has found the replica");
-            let read = requester.log_read(&slot.request, found, self.max_bytes, replica.verification(found.from, now));
+            let verification = match replica.verification(found.from, now) {
+                Verification::Shared { .. } if requester.uses_tls(view.config) => Verification::InMemory,
+                verification => verification,
+            };
+
+            let read = requester.log_read(&slot.request, found, self.max_bytes, verification);
             if replica.is_remote(found.from) {
                 let upper = found.bound.min(replica.local_log_start_offset());
                 slot.remote_read = Some(Box::new(LogRead { upper, ..read }));

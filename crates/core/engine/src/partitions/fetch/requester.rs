@@ -12,6 +12,7 @@ use ottla_protocol::messages::{ApiKey, FetchRequest};
 use super::Slot;
 use super::followers::Follower;
 use crate::api::authorization::{Access, Guard};
+use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::interface::event::Isolation;
 use crate::interface::input::{ConnectionId, Origin, Request};
@@ -123,6 +124,12 @@ impl FetchRequester {
     /// Returns whether the broker has sent the request to itself.
     pub(super) fn is_local(&self) -> bool {
         self.origin.connection == ConnectionId::LOCAL
+    }
+
+    /// Returns whether the response is encrypted, so that it cannot be sent from the page cache.
+    pub(super) fn uses_tls(&self, config: &NodeConfig) -> bool {
+        let listener = config.listeners.iter().find(|listener| *listener.name == *self.origin.listener);
+        !self.is_local() && listener.is_some_and(|listener| listener.protocol.uses_tls())
     }
 
     /// Returns the fetch isolation. Followers read up to the log end offset, and consumers read only committed records.

@@ -12,6 +12,7 @@ mod tests;
 use std::ops::{Range, RangeBounds};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::EpochCache;
 use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
@@ -126,6 +127,11 @@ impl Verifier {
     /// Limits the read-ahead, for a scan that is likely to end at file position `end`.
     pub(crate) const fn limit_read_ahead(&mut self, end: u64) {
         self.scanner.limit_read_ahead(end);
+    }
+
+    /// Verifies `copy`, which holds the file's bytes from position `start` on, instead of reading those again.
+    pub(crate) fn use_copy(&mut self, start: u64, copy: Bytes) {
+        self.scanner.use_copy(start, copy);
     }
 
     /// Returns the position after the last item.
