@@ -15,7 +15,7 @@ from harness.paths import ROOT, WORK_DIR, run
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.soak, pytest.mark.needs("go", "java", "mvn")]
 
-# The oldest version that docs/reference/versions.md promises an upgrade from.
+# The oldest commit whose formats docs/reference/versions.md lists.
 OLDEST_COMMIT = "5f4fbace0321cf2fa906efe3f53cf46d1fc7dcf5"
 # The last version that did not flush before it acknowledged a record.
 LAST_COMMIT_WITHOUT_FLUSHES = "53aa28131613b4e6f9f9b0b91efe5c939ad2dd88"

@@ -214,7 +214,7 @@ test("one search finds the page for a task", async ({ page }) => {
 
   for (const [words, path] of Object.entries({
     "connect spring application": "develop/spring",
-    "three secured nodes": "operate/production",
+    "three secured nodes": "operate/grow",
     "replace dead node": "troubleshoot/dead-node",
     "undo deleted topic": "operate/undo",
     "why group lags": "troubleshoot/lag",
