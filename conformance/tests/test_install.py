@@ -58,10 +58,10 @@ class Node:
 def from_git(run_dir: Path) -> Home:
     home = Home(run_dir / "home-git", ".cargo/bin")
 
-    # The toolchain, the downloads and the compiled dependencies are the machine's, so that a rerun compiles nothing.
+    # The toolchain and the downloads are the machine's. The target directory is not, because Cargo assumes that its Git
+    # checkouts never change, and would reuse the crates that were built there from another commit.
     caches = {
         "CARGO_HOME": os.environ.get("CARGO_HOME", str(Path.home() / ".cargo")),
-        "CARGO_TARGET_DIR": str(TARGET_DIR.resolve()),
         "RUSTUP_HOME": os.environ.get("RUSTUP_HOME", str(Path.home() / ".rustup")),
     }
     install = ["cargo", "install", "--git", ROOT.as_uri(), "ottla", "--locked"]
