@@ -10,7 +10,7 @@ use indicatif::MultiProgress;
 use ottla_client::admin::Probe;
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::responsive;
-use ottla_operations::shell::Command;
+use ottla_operations::shell::{Command, Options};
 use tokio::sync::SetOnce;
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs};
@@ -222,6 +222,13 @@ impl Context {
         };
 
         let error = Error::new(Exit::CannotConnect, format!("no broker is reachable at {servers}")).why(why);
+
+        // A secured broker accepts the connection, and then closes it.
+        if !is_refused && let Some(name) = self.args.connection.disabled_profile() {
+            let flag = Options::default().option("--profile", &name);
+            return Err(error.hint(format!("-b disables the current profile; if its login is needed, add {flag}")));
+        }
+
         Err(match &connection.origin {
             None if is_refused => error.hint("start a node with `ottla start`, or name a cluster with -b HOST:PORT"),
             None => error.hint("name a cluster with -b HOST:PORT"),

@@ -23,11 +23,13 @@ const MAX_HITS: usize = 10;
     "ottla docs deploy/systemd/ottla.service > ottla.service",
 ]))]
 pub(crate) struct DocsArgs {
-    /// The page to print: its name, the end of its name, or a link to it. PAGE#SECTION prints one section.
-    page: Option<String>,
-    /// List the sections that match these words best.
-    #[arg(short, long, value_name = "WORDS", num_args = 1.., conflicts_with = "page")]
-    search: Vec<String>,
+    /// The page to print: its name, the end of its name, or a link to it. PAGE#SECTION prints one section. Several
+    /// words are searched for.
+    #[arg(value_name = "PAGE|WORDS", allow_negative_numbers = true)]
+    words: Vec<String>,
+    /// List the sections that match the words best, even if there is only one word.
+    #[arg(short, long, requires = "words")]
+    search: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -42,10 +44,10 @@ struct Item {
 
 pub(crate) fn run(args: &DocsArgs, cx: &Context) -> Result<()> {
     let manual = Manual::load();
-    match &args.page {
-        Some(page) => print(&manual, page, cx),
-        None if args.search.is_empty() => list(&manual, cx),
-        None => search(&manual, &args.search.join(" "), cx),
+    match &args.words[..] {
+        [] => list(&manual, cx),
+        [page] if !args.search => print(&manual, page, cx),
+        words => search(&manual, &words.join(" "), cx),
     }
 }
 
@@ -81,7 +83,8 @@ fn print(manual: &Manual, page: &str, cx: &Context) -> Result<()> {
 fn search(manual: &Manual, query: &str, cx: &Context) -> Result<()> {
     let hits = manual.search(query, MAX_HITS).into_iter();
     let items = Vec::from_iter(hits.map(|hit| Item { name: hit.address, title: hit.title, text: Some(hit.excerpt) }));
-    let report = Report::new("Page", &items).if_empty("The manual has none of these words.");
+    let advice = "The manual has none of these words. For a failure, start at `ottla docs troubleshoot`.";
+    let report = Report::new("Page", &items).if_empty(advice);
     if cx.format() != Format::Table {
         return cx.print(&report.table(table(&items)));
     }
@@ -111,7 +114,7 @@ fn explain(manual: &Manual, error: NotFound<'_>) -> Error {
             let names = files.flat_map(|file| [file.name(), file.name().rsplit('/').next().unwrap_or_default()]);
 
             let error = similar.into_iter().fold(Error::not_found("page", &name, names), offer);
-            error.hint(Command::new("docs").option("--search", &name).to_string())
+            error.hint(Command::new("docs").flag("--search").arg(&name).to_string())
         }
         NotFound::NoSection { file, anchor } => {
             let anchors = Vec::from_iter(file.sections().into_iter().map(|section| section.anchor));

@@ -54,13 +54,14 @@ impl Manual {
         Self { files: File::all() }
     }
 
-    /// Finds a file by its name, the end of its name, its path, its URL or a relative link to it, in any case. An
-    /// anchor or a heading may follow a `#`.
+    /// Finds a file by its name, the end of its name, its path, its URL, a relative link or the command that prints
+    /// it, in any case. An anchor or a heading may follow a `#`.
     ///
     /// # Errors
     /// Fails unless exactly one file matches, and that file has the section.
     pub fn find(&self, typed: &str) -> Result<Found<'_>, NotFound<'_>> {
         let typed = typed.trim().trim_start_matches(['`', '(', '<']).trim_end_matches(['`', ')', '>', '.', ',']);
+        let typed = typed.strip_prefix("ottla docs ").unwrap_or(typed);
         let (location, heading) = typed.split_once('#').unwrap_or((typed, ""));
         let file = self.find_file(name_in(location))?;
         if heading.is_empty() {

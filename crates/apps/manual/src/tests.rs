@@ -64,6 +64,7 @@ fn page_is_found_as_people_type_or_paste_it() {
         ("https://node-1:9080/proxy/docs/operate/security/?q=a#steps-1", "operate/security#steps-1"),
         ("(../reference/security.md#ACLs).", "reference/security#acls"),
         ("Disks#A disk is full", "troubleshoot/disks#a-disk-is-full"),
+        ("`ottla docs operate/security`.", "operate/security"),
         ("disks.html", "troubleshoot/disks"),
         ("troubleshoot/", "troubleshoot"),
         ("troubleshoot/README.md", "troubleshoot"),

@@ -117,6 +117,12 @@ impl ConnectionArgs {
         Connection::new(&sources)
     }
 
+    /// Returns the current profile, if `-b` has disabled it and no other flag supplies settings.
+    pub(crate) fn disabled_profile(&self) -> Option<String> {
+        let has_only_address = self.bootstrap.is_some() && self.profile.is_none() && self.config_file.is_none();
+        if has_only_address { Profiles::locate().ok()?.current().ok()? } else { None }
+    }
+
     /// Returns the properties of a profile after the flags have changed it. Their values stay as they were written, so
     /// that Kafka's tools can read them too, and so that a placeholder does not become a secret in the file.
     pub(crate) fn change_profile(&self, name: &str, saved: Properties) -> Result<Properties> {

@@ -65,6 +65,22 @@ fn search_prints_the_command_for_each_hit() {
 }
 
 #[test]
+fn messages_of_clients_find_their_page_as_they_are_pasted() {
+    for message in [
+        "Connection to node -1 could not be established",
+        "Timed out waiting for a node assignment",
+        "--search org.apache.kafka.clients.consumer.CommitFailedException:",
+        "--search RecordTooLargeException",
+        "Group authorization failed",
+    ] {
+        let names = docs(&Vec::from_iter(message.split(' ').chain(["-o", "name"]))).success();
+        assert!(names.lines().take(3).any(|name| name == "troubleshoot/errors"), "{message}: {names}");
+    }
+
+    assert!(docs(&["--search", "--", "--join-bundle"]).success().contains("--join-bundle"));
+}
+
+#[test]
 fn wrong_name_gets_the_candidates() {
     let ambiguous = docs(&["security"]).failure(exit::USAGE);
     let titles = Vec::from_iter(commands_in(&ambiguous).into_iter().map(follow));
@@ -74,7 +90,7 @@ fn wrong_name_gets_the_candidates() {
         ("glosary", "did you mean \"glossary\""),
         ("operate", "ottla docs operate/security"),
         ("glossary#votter", "did you mean \"voter\""),
-        ("lost disk", "--search 'lost disk'"),
+        ("lost disk", "ottla docs 'lost disk' --search"),
     ] {
         let error = docs(&[name]).failure(exit::NOT_FOUND);
         assert!(error.contains(advice), "{error}");

@@ -59,3 +59,18 @@ fn flags_override_the_environment_which_overrides_the_current_profile() {
         assert!(error.contains(&format!("reachable at 127.0.0.1:{port}\n")), "{error}");
     }
 }
+
+#[test]
+fn failure_names_the_profile_that_an_address_has_disabled() {
+    let home = TempDir::new("profiles");
+    for line in ["profile set secure -b 127.0.0.1:1", "profile use secure"] {
+        run(&home, &[], line).success();
+    }
+
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let line = format!("topic list --timeout 100ms -b {}", silent.local_addr().unwrap());
+    let error = |flags| run(&home, &[], &format!("{line}{flags}")).failure(exit::CANNOT_CONNECT);
+
+    assert!(error("").contains("add --profile secure"));
+    assert!(!error(" --profile secure").contains("add --profile"));
+}

@@ -21,7 +21,7 @@ impl Finding for MemoryBudgets {
     const TITLE: &str = "Memory is short";
     const SEVERITY: Severity = Severity::Degraded;
     const DOCS: &str = "The state that clients have created uses more than two thirds of a node's [memory \
-        pool](../operate/sizing.md). From three quarters, the node rejects new state from the clients that add the \
+        pool](../concepts/memory.md). From three quarters, the node rejects new state from the clients that add the \
         most. The problem names the largest kind of state, and each kind that is being rejected. See [Free \
         memory](../concepts/memory.md#free-memory).";
 
