@@ -189,7 +189,8 @@ const UUID_TEXT: GeneralPurpose = GeneralPurpose::new(&URL_SAFE, NO_PAD.with_dec
 
 /// A 128-bit identifier. Its text form is Kafka's: URL-safe base64 without padding.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-#[repr(transparent)]
+// A `u128` is aligned to 16 bytes, which would pad every key, job and report that has a topic id.
+#[repr(Rust, packed(8))]
 pub struct Uuid(u128);
 
 /// A topic's unique id. A topic that is re-created under the same name gets a new id (KIP-516).

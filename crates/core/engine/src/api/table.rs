@@ -53,10 +53,10 @@ macro_rules! route_body {
         }
 
         impl $name {
-            /// Returns `None` if the request belongs to another route.
-            pub(crate) fn of(body: RequestBody) -> Option<Self> {
+            /// Takes a request, and leaves an empty one. Returns `None` if it belongs to another route.
+            pub(crate) fn take(body: &mut RequestBody) -> Option<Self> {
                 match body {
-                    $(RequestBody::$api(request) => Some(Self::$api(request)),)*
+                    $(RequestBody::$api(request) => Some(Self::$api(core::mem::take(request))),)*
                     _ => None,
                 }
             }

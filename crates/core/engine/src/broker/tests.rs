@@ -87,7 +87,7 @@ impl Fixture {
 
     fn opened(&mut self) {
         let state = LogState { log_end_offset: Offset::new(10), ..Disk::default().state() };
-        self.report(DiskReport::Opened(self.log, Ok(state)));
+        self.report(DiskReport::Opened(self.log, Ok(state.into())));
     }
 
     /// Takes the node's most recent request to another node.

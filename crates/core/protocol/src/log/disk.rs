@@ -214,7 +214,7 @@ pub struct SnapshotBytes {
 #[derive(Debug, Clone)]
 pub enum DiskReport {
     /// Completes [`DiskJob::Open`], [`DiskJob::Truncate`], [`DiskJob::TruncateFully`] or [`DiskJob::Restart`].
-    Opened(LogId, Result<LogState, StorageError>),
+    Opened(LogId, Result<Box<LogState>, StorageError>),
     /// Completes [`DiskJob::Append`].
     Appended(LogId, Result<AppendReport, StorageError>),
     /// Completes [`DiskJob::Flush`]. One report may cover several flushes.
@@ -258,7 +258,7 @@ pub enum DiskReport {
     /// Completes [`DiskJob::VerifyMetadata`], with a description of each damaged file.
     MetadataVerified(Result<Vec<(MetadataFile, String)>, StorageError>),
     /// Completes [`DiskJob::RebuildMetadataLog`]. If the disk is full, the log is unchanged.
-    MetadataLogRebuilt(Result<LogState, StorageError>),
+    MetadataLogRebuilt(Result<Box<LogState>, StorageError>),
     /// A log directory failed, either in a job that has no report or in background work such as a flush or checkpoint.
     LogDirFailed(StorageError),
 }

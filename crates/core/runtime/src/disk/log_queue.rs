@@ -29,6 +29,7 @@ pub enum Queued {
 
 impl LogQueues {
     /// Adds a job to its log's queue, if it must run in order.
+    #[inline]
     pub fn push(&mut self, job: DiskJob) -> Queued {
         let Some(log) = job.ordering_key() else { return Queued::Unordered(job) };
         let queue = self.queues.entry(log).or_default();

@@ -17,7 +17,7 @@ impl LogManager {
     /// concurrently.
     pub fn execute(&self, job: DiskJob) -> Option<DiskReport> {
         Some(match job {
-            DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open)),
+            DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open).map(Box::new)),
             DiskJob::Append(write) => DiskReport::Appended(write.log, self.append(&write)),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, self.flush(log, up_to)),
             DiskJob::Read(ticket, reads, max_bytes) => {
@@ -34,9 +34,9 @@ impl LogManager {
                 let results = queries.iter().map(|query| self.with_log(query.log, |_, log| log.forecast(query)));
                 DiskReport::Forecast(ticket, results.collect())
             }
-            DiskJob::Truncate(log, to) => DiskReport::Opened(log, self.truncate(log, to)),
-            DiskJob::TruncateFully(log, at) => DiskReport::Opened(log, self.truncate_fully(log, at)),
-            DiskJob::Restart(restart) => DiskReport::Opened(restart.log, self.restart(&restart)),
+            DiskJob::Truncate(log, to) => DiskReport::Opened(log, self.truncate(log, to).map(Box::new)),
+            DiskJob::TruncateFully(log, at) => DiskReport::Opened(log, self.truncate_fully(log, at).map(Box::new)),
+            DiskJob::Restart(restart) => DiskReport::Opened(restart.log, self.restart(&restart).map(Box::new)),
             DiskJob::FindUpload(ticket, query) => {
                 DiskReport::UploadFound(ticket, self.modify_log(query.log, |_, log| log.find_upload(&query)))
             }
@@ -62,7 +62,9 @@ impl LogManager {
             DiskJob::VerifyMetadata { snapshot, quorum_state } => {
                 DiskReport::MetadataVerified(self.verify_metadata(snapshot, &quorum_state))
             }
-            DiskJob::RebuildMetadataLog(rebuild) => DiskReport::MetadataLogRebuilt(self.rebuild_metadata_log(&rebuild)),
+            DiskJob::RebuildMetadataLog(rebuild) => {
+                DiskReport::MetadataLogRebuilt(self.rebuild_metadata_log(&rebuild).map(Box::new))
+            }
             DiskJob::SetAsideQuorumState => return report_failure(self.set_aside_quorum_state()),
             DiskJob::UpdateHighWatermark(log, high_watermark) => {
                 self.update_high_watermark(log, high_watermark);

@@ -55,7 +55,7 @@ impl Broker {
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
                 if self.logs.is_deleting(log) && self.shared.replicas.get(log).is_some() => {}
-            DiskReport::Opened(log, result) => self.on_log_opened(log, result, cx),
+            DiskReport::Opened(log, result) => self.on_log_opened(log, result.map(|state| *state), cx),
             DiskReport::Appended(log, result) => self.on_appended(log, result, cx),
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{
-    CreateTopicsRequest, FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody,
+    CreateTopicsRequest, FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
 };
 
 use super::Broker;
@@ -27,15 +27,13 @@ const SAME_ROUTE: &str = "the API table routes a request only to a handler that 
 impl Broker {
     /// Passes a request from a broker listener to the handler of its route.
     pub(crate) fn handle_request(&mut self, route: Route, mut request: Box<Request>, cx: &mut Context<'_>) {
-        // Swap in a placeholder, so that a handler can take the body by value and borrow the rest of the request.
-        let mut take_body = || core::mem::replace(&mut request.body, RequestBody::ApiVersions(Default::default()));
         match route {
             Route::Replicas => {
-                let body = ReplicaBody::of(take_body()).expect(SAME_ROUTE);
+                let body = ReplicaBody::take(&mut request.body).expect(SAME_ROUTE);
                 self.serve_from_replicas(&mut request, body, cx);
             }
             Route::Groups => {
-                let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
+                let body = GroupBody::take(&mut request.body).expect(SAME_ROUTE);
                 self.coordinators.groups.handle(&request, body, &mut self.shared.replicas, &mut self.verifier, cx);
 
                 if let Some((group, topics)) = self.coordinators.groups.take_topics_to_create() {
@@ -44,11 +42,11 @@ impl Broker {
                 }
             }
             Route::Transactions => {
-                let body = TransactionBody::of(take_body()).expect(SAME_ROUTE);
+                let body = TransactionBody::take(&mut request.body).expect(SAME_ROUTE);
                 self.coordinators.serve_transaction(&request, body, &self.shared, cx);
             }
             Route::ShareState => {
-                let body = ShareStateBody::of(take_body()).expect(SAME_ROUTE);
+                let body = ShareStateBody::take(&mut request.body).expect(SAME_ROUTE);
                 self.coordinators.serve_share_state(request.id, body, cx);
             }
             Route::Metadata => self.look_up(request, cx),

@@ -45,7 +45,7 @@ impl Leader {
         leader.at(0, |broker, cx| {
             broker.open(&HostedPartition::all(cx.image, NodeId::new(1))[..1], cx);
             let state = LogState { log_dir: Uuid::from_u128(777), ..Disk::default().state() };
-            broker.on_disk_report(DiskReport::Opened(log, Ok(state)), cx);
+            broker.on_disk_report(DiskReport::Opened(log, Ok(state.into())), cx);
             let position = FollowerPosition {
                 node: NodeId::new(2),
                 broker_epoch: None,

@@ -43,7 +43,7 @@ impl Loading {
         let log = LogId { topic_id, partition: PartitionId::new(0) };
         let end = Offset::new(groups);
         let state = LogState { log_end_offset: end, high_watermark: end, ..Disk::default().state() };
-        cluster.node.step(Input::Disk(DiskReport::Opened(log, Ok(state))));
+        cluster.node.step(Input::Disk(DiskReport::Opened(log, Ok(state.into()))));
         Self { cluster, log }
     }
 

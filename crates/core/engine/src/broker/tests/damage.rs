@@ -26,7 +26,7 @@ impl Fixture {
         let end = Offset::new(10);
         let derived = storage.state().clone();
         let state = LogState { log_end_offset: end, high_watermark: end, derived, ..Disk::default().state() };
-        this.report(DiskReport::Opened(this.log, Ok(state)));
+        this.report(DiskReport::Opened(this.log, Ok(state.into())));
         (this, storage)
     }
 
@@ -92,7 +92,10 @@ fn log_with_a_future_leader_epoch_is_replaced() {
     let mut f = Fixture::unopened(&[2, 3, 1], &[]);
     let storage = DerivedStateWriter::default();
     storage.update_epochs(|epochs| epochs.assign(LeaderEpoch::new(4), Offset::ZERO));
-    f.report(DiskReport::Opened(f.log, Ok(LogState { derived: storage.state().clone(), ..Disk::default().state() })));
+    f.report(DiskReport::Opened(
+        f.log,
+        Ok(LogState { derived: storage.state().clone(), ..Disk::default().state() }.into()),
+    ));
     assert!(f.has_job(|job| matches!(job, DiskJob::MarkStray(_))));
 }
 
@@ -102,7 +105,7 @@ fn missing_end_of_a_log_is_lost_only_if_the_replica_leads_before_it_follows() {
         let mut f = Fixture::unopened(&[2, 1], &[]);
         f.report(DiskReport::Opened(
             f.log,
-            Ok(LogState { lost_below: Some(Offset::new(1)), ..Disk::default().state() }),
+            Ok(LogState { lost_below: Some(Offset::new(1)), ..Disk::default().state() }.into()),
         ));
         if follows {
             let call = f.call();

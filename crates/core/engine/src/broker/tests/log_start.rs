@@ -26,7 +26,7 @@ impl Fixture {
             high_watermark: at,
             ..Disk::default().state()
         };
-        self.report(DiskReport::Opened(self.log, Ok(state)));
+        self.report(DiskReport::Opened(self.log, Ok(state.into())));
     }
 
     fn has_advanced_start_to(&mut self, offset: i64) -> bool {

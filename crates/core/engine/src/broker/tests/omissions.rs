@@ -25,7 +25,7 @@ impl Fixture {
         let end = Offset::new(end);
         let derived = storage.state().clone();
         let state = LogState { log_end_offset: end, high_watermark: end, derived, ..Disk::default().state() };
-        this.report(DiskReport::Opened(this.log, Ok(state)));
+        this.report(DiskReport::Opened(this.log, Ok(state.into())));
         this
     }
 

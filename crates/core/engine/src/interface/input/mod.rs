@@ -108,3 +108,6 @@ pub enum Input {
     /// Shut down gracefully without moving leadership, because the whole cluster is stopping.
     StopWithCluster,
 }
+
+// An input is moved several times under the core lock. Above this size, each move is a call of `memcpy`.
+const _: () = assert!(size_of::<Input>() <= 128);

@@ -340,7 +340,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
     Some(match job {
         DiskJob::Open(open) => {
             let log_dir = open.log_dir.unwrap_or(LOG_DIR);
-            DiskReport::Opened(open.log, Ok(LogState { log_dir, ..Disk::default().state() }))
+            DiskReport::Opened(open.log, Ok(LogState { log_dir, ..Disk::default().state() }.into()))
         }
         DiskJob::Delete(log) => DiskReport::Deleted(log, Ok(())),
         DiskJob::LoadRecords { log, .. } => DiskReport::RecordsLoaded(log, Ok(Bytes::new())),

@@ -46,7 +46,7 @@ impl Disks {
     #[expect(clippy::wildcard_enum_match_arm, reason = "the remaining jobs are for the metadata log")]
     pub(super) fn execute(&mut self, job: DiskJob) -> Option<DiskReport> {
         Some(match job {
-            DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open)),
+            DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open).map(Into::into)),
             DiskJob::Append(write) => DiskReport::Appended(write.log, self.append(write)),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, self.log(log).map(|log| log.flush(up_to))),
             DiskJob::Read(ticket, reads, _) | DiskJob::Load(ticket, reads, _) => {

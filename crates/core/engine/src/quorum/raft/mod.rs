@@ -355,7 +355,7 @@ impl Raft {
         }
 
         match report {
-            DiskReport::Opened(_, report) => self.on_opened(now, report.map_err(storage_error)?, effects)?,
+            DiskReport::Opened(_, report) => self.on_opened(now, *report.map_err(storage_error)?, effects)?,
             DiskReport::RecordsLoaded(_, report) => self.on_loaded(now, report, effects)?,
             DiskReport::QuorumStateWritten(report) => {
                 report.map_err(storage_error)?;
@@ -379,10 +379,10 @@ impl Raft {
             DiskReport::SnapshotRead(report) => self.on_snapshot_read(report),
             DiskReport::MetadataVerified(report) => self.on_verified(now, report.map_err(storage_error)?, effects),
             DiskReport::MetadataLogRebuilt(report) if matches!(self.role, Role::Starting) => {
-                self.on_opened(now, report.map_err(storage_error)?, effects)?;
+                self.on_opened(now, *report.map_err(storage_error)?, effects)?;
                 self.on_repaired(MetadataFile::Segment);
             }
-            DiskReport::MetadataLogRebuilt(report) => self.on_rebuilt(now, report)?,
+            DiskReport::MetadataLogRebuilt(report) => self.on_rebuilt(now, report.map(|state| *state))?,
             report => unreachable!("unexpected disk report for the quorum: {report:?}"),
         }
 

@@ -89,7 +89,7 @@ impl Machine {
             }
             (InjectedBug::TruncatesToHighWatermark, DiskJob::Open(_), DiskReport::Opened(log, done)) => {
                 let committed = done.as_ref().map_or(Offset::ZERO, |state| state.high_watermark);
-                *done = process.manager.truncate(*log, committed);
+                *done = process.manager.truncate(*log, committed).map(Box::new);
             }
             (bug, _, DiskReport::Opened(_, Ok(state))) => tamper_with_state(bug, state),
             (InjectedBug::FollowersForgetProducers, _, DiskReport::Appended(log, Ok(_))) => {

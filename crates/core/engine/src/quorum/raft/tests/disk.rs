@@ -218,7 +218,7 @@ impl Disk {
         Some(match job {
             DiskJob::Open(open) => {
                 self.recover();
-                DiskReport::Opened(open.log, Ok(self.state()))
+                DiskReport::Opened(open.log, Ok(self.state().into()))
             }
             DiskJob::Append(write) => DiskReport::Appended(write.log, Ok(self.append(write))),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, Ok(self.flush(up_to))),
@@ -230,14 +230,14 @@ impl Disk {
                 self.flushed = self.flushed.min(to);
                 assert_eq!(self.end(), to, "a truncation ends at a batch boundary");
                 self.derived.update_epochs(|epochs| epochs.truncate_end(to));
-                DiskReport::Opened(log, Ok(self.state()))
+                DiskReport::Opened(log, Ok(self.state().into()))
             }
             DiskJob::TruncateFully(log, at) => {
                 self.log.clear();
                 self.log_start = at;
                 self.flushed = at;
                 self.derived.update_epochs(EpochCache::clear);
-                DiskReport::Opened(log, Ok(self.state()))
+                DiskReport::Opened(log, Ok(self.state().into()))
             }
             DiskJob::WriteQuorumState(bytes) => {
                 self.quorum_state = Some(bytes);
