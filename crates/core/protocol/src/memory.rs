@@ -173,10 +173,23 @@ impl PoolLimits {
 }
 
 /// The estimated memory of each kind of state on one node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct MemoryPool {
     limits: RwLock<PoolLimits>,
+    /// [`PoolLimits::replicated_bytes`] of `limits`.
+    replicated_bytes: AtomicU64,
     used_bytes: [AtomicU64; StateKind::ALL.len()],
+}
+
+impl Default for MemoryPool {
+    fn default() -> Self {
+        let limits = PoolLimits::default();
+        Self {
+            limits: limits.into(),
+            replicated_bytes: limits.replicated_bytes().into(),
+            used_bytes: Default::default(),
+        }
+    }
 }
 
 impl MemoryPool {
@@ -187,9 +200,17 @@ impl MemoryPool {
         *self.limits.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns [`PoolLimits::replicated_bytes`] of the current limits, without taking their lock.
+    #[must_use]
+    #[inline]
+    pub fn replicated_limit_bytes(&self) -> u64 {
+        self.replicated_bytes.load(Ordering::Relaxed)
+    }
+
     /// Replaces the limits. State that no longer fits stays.
     pub fn set_limits(&self, limits: PoolLimits) {
         *self.limits.write().unwrap_or_else(PoisonError::into_inner) = limits;
+        self.replicated_bytes.store(limits.replicated_bytes(), Ordering::Relaxed);
     }
 
     /// Returns the recorded memory of one kind, in bytes.

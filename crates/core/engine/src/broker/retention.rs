@@ -75,8 +75,8 @@ impl Retention {
         let used_bytes = replicas.producer_bytes();
         self.lowest_producer_bytes = self.lowest_producer_bytes.min(used_bytes);
 
-        // This runs in every step, and the limits are far cheaper to read than the usage.
-        if used_bytes <= self.lowest_producer_bytes + cx.budgets.pool.limits().replicated_bytes() / 16 {
+        // This runs in every step, and the limit is far cheaper to read than the usage.
+        if used_bytes <= self.lowest_producer_bytes + cx.budgets.pool.replicated_limit_bytes() / 16 {
             return;
         }
 

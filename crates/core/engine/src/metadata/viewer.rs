@@ -39,15 +39,18 @@ impl<'a> Viewer<'a> {
         matches!(self, Self::Restore(_) | Self::Mirror(_))
     }
 
+    #[inline]
     pub(crate) fn sees(self, image: &Image, topic: &str) -> bool {
         match self {
             Self::Client => image.configs.restore_id(topic).is_none(),
             Self::Restore(id) => image.configs.restore_id(topic) == Some(id),
-            Self::Mirror(id) => {
-                let is_own = image.configs.restore_id(topic).and_then(MirrorId::parse) == Some(MirrorId::new(id.name));
-                is_own && (id.generation.is_none() || id.generation == image.configs.mirror_generation(id))
-            }
+            Self::Mirror(id) => is_hidden_for_mirror(image, topic, id),
             Self::Broker => true,
         }
     }
+}
+
+fn is_hidden_for_mirror(image: &Image, topic: &str, id: MirrorId<'_>) -> bool {
+    let is_own = image.configs.restore_id(topic).and_then(MirrorId::parse) == Some(MirrorId::new(id.name));
+    is_own && (id.generation.is_none() || id.generation == image.configs.mirror_generation(id))
 }

@@ -1,7 +1,6 @@
 //! Requests that wait for new records. A parked request counts down its missing bytes as its logs advance.
 
 use alloc::vec::Vec;
-use core::ops::RangeInclusive;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::log::LogId;
@@ -41,7 +40,8 @@ impl ParkedReads {
     /// Credits newly readable bytes to the requests parked on a log. Returns those that miss no more bytes.
     pub(crate) fn on_log_advanced(&mut self, log: LogId, advance: Advance) -> Vec<RequestId> {
         let mut ready = Vec::new();
-        for ((_, id), credit) in self.by_log.range_mut(keys_of(log)) {
+        let parked = self.by_log.range_mut((log, RequestId(0))..).take_while(|((other, _), _)| *other == log);
+        for ((_, id), credit) in parked {
             let read = self.reads.get_mut(id).expect("`unpark` removes a request from all its logs");
             let gain = advance.of(read.isolation).min(*credit);
             *credit -= gain;
@@ -56,7 +56,7 @@ impl ParkedReads {
     }
 
     pub(crate) fn parked_on(&self, log: LogId) -> Vec<RequestId> {
-        self.by_log.range(keys_of(log)).map(|((_, id), _)| *id).collect()
+        self.by_log.range((log, RequestId(0))..=(log, RequestId(u64::MAX))).map(|((_, id), _)| *id).collect()
     }
 
     /// Returns whether the request was parked.
@@ -68,8 +68,4 @@ impl ParkedReads {
 
         true
     }
-}
-
-const fn keys_of(log: LogId) -> RangeInclusive<(LogId, RequestId)> {
-    (log, RequestId(0))..=(log, RequestId(u64::MAX))
 }

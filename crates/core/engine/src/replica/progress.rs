@@ -128,10 +128,12 @@ impl Replica {
         events: &mut Events<'_>,
     ) -> Advance {
         let from = self.high_watermark();
-        if self.is_truncating() {
+        let committable_offset = self.committable_offset();
+        if committable_offset <= from || self.is_truncating() {
             return Advance::default();
         }
-        let limit = self.replicated_end(now).min(self.committable_offset());
+
+        let limit = self.replicated_end(now).min(committable_offset);
         let Some(visible_bytes) = self.watermarks.commit(limit) else { return Advance::default() };
 
         self.check_backlog(now.mono);

@@ -70,21 +70,17 @@ impl Replicas {
         self.logs.range((start, Bound::Unbounded)).map(|log| self.get(*log).expect("`logs` has the keys of `map`"))
     }
 
-    /// Removes and returns a log whose replica may have changed, and counts its producers again. The same log may be
-    /// returned several times.
+    /// Removes a log whose replica may have changed, and counts its producers again. Returns the log, and its replica
+    /// unless that has been removed. The same log may be returned several times.
     #[inline]
-    pub(crate) fn pop_changed(&mut self) -> Option<LogId> {
+    pub(crate) fn pop_changed(&mut self) -> Option<(LogId, Option<&Replica>)> {
         let log = self.changed.pop()?;
-        self.count_producers(log);
-        Some(log)
-    }
+        let Some(replica) = self.map.get_mut(&log) else { return Some((log, None)) };
 
-    fn count_producers(&mut self, log: LogId) {
-        if let Some(replica) = self.map.get_mut(&log) {
-            self.producer_count -= replica.counted_producers;
-            replica.counted_producers = replica.producer_count();
-            self.producer_count += replica.counted_producers;
-        }
+        self.producer_count -= replica.counted_producers;
+        replica.counted_producers = replica.producer_count();
+        self.producer_count += replica.counted_producers;
+        Some((log, Some(replica)))
     }
 
     /// Returns the memory of the producers in all replicas. Followers count too, so a failover adds nothing.

@@ -35,11 +35,16 @@ impl Update {
         let replica = broker.shared.replicas.get_mut(log)?;
         let was_online = replica.is_online();
         let mut done = core::mem::take(&mut broker.completions);
-        let (advance, error) = action(replica, &mut done, cx);
+        let (mut advance, error) = action(replica, &mut done, cx);
         replica.save_log_start(cx.effects);
 
         if let Some(due) = replica.flush_due() {
             cx.timers.set(due, Timer::Flush(log));
+        }
+
+        // Only followers wait for records that are not committed.
+        if !replica.has_followers() {
+            advance.written_bytes = 0;
         }
 
         let went_offline = was_online && !replica.is_online();
@@ -87,12 +92,12 @@ impl Broker {
         self.completions = done;
 
         self.propagate_replica_changes();
-        self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
-        self.queries.resume_deferred(log, &self.shared.replicas, cx);
-
         if advance != Advance::default() {
+            self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
             self.shares.on_log_advanced(log);
         }
+
+        self.queries.resume_deferred(log, &self.shared.replicas, cx);
         if may_continue_loading {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         }
@@ -145,16 +150,15 @@ impl Broker {
     }
 
     fn propagate_with(&mut self, notify_sessions: impl Fn(&mut Fetches, LogId, &Replicas)) {
-        while let Some(log) = self.shared.replicas.pop_changed() {
-            notify_sessions(&mut self.fetches, log, &self.shared.replicas);
-            self.fetchers.on_replica_changed(log);
-
-            let replica = self.shared.replicas.get(log);
+        while let Some((log, replica)) = self.shared.replicas.pop_changed() {
             self.logs.on_replica_changed(log, replica);
             if let Some(replica) = replica {
                 self.isr.on_replica_changed(replica);
-                self.stalls.on_replica_changed(replica, &self.shared);
+                self.stalls.on_replica_changed(replica, self.shared.state);
             }
+
+            notify_sessions(&mut self.fetches, log, &self.shared.replicas);
+            self.fetchers.on_replica_changed(log);
         }
 
         while let Some(fetch) = self.fetches.pop_idle_fetch() {

@@ -92,10 +92,10 @@ pub(super) struct Stalls {
 
 impl Stalls {
     /// Starts to watch a replica that has work in flight.
-    pub(super) fn on_replica_changed(&mut self, replica: &Replica, shared: &Shared) {
+    pub(super) fn on_replica_changed(&mut self, replica: &Replica, state: BrokerState) {
         let log = replica.log;
         if !self.disks.is_watching(log)
-            && let Some(progress) = disk_progress(replica, shared)
+            && let Some(progress) = disk_progress(replica, state)
         {
             self.disks.watch(log, progress, self.next);
         }
@@ -209,7 +209,7 @@ impl Stalls {
 
     fn sample_disks(&mut self, sample: Sample, reads: Vec<ReadInFlight>, shared: &Shared, log_dirs: &LogDirs) {
         let progress_of = |log| {
-            let progress = disk_progress(shared.replicas.get(log)?, shared)?;
+            let progress = disk_progress(shared.replicas.get(log)?, shared.state)?;
 
             // A truncation that has failed on a full disk stays pending between its retries.
             let awaits_space = progress.pending == Some(PendingJob::Truncation) && log_dirs.has_full();
@@ -404,9 +404,9 @@ impl Stalls {
 }
 
 /// Returns the progress of a replica's disk jobs. Recovering the logs at startup may take any time.
-fn disk_progress(replica: &Replica, shared: &Shared) -> Option<DiskProgress> {
+fn disk_progress(replica: &Replica, state: BrokerState) -> Option<DiskProgress> {
     let progress = replica.disk_progress()?;
-    let is_recovering = progress.pending == Some(PendingJob::Open) && shared.state != BrokerState::Serving;
+    let is_recovering = progress.pending == Some(PendingJob::Open) && state != BrokerState::Serving;
     if is_recovering { None } else { Some(progress) }
 }
 

@@ -187,6 +187,7 @@ impl AckQueue {
     }
 
     /// Completes all waiters whose end offset is at or below `reached`.
+    #[inline]
     fn complete_up_to(&mut self, reached: Offset, done: &mut impl Extend<Completion>) {
         while let Some(held) = self.waiting.pop_front_if(|held| held.end <= reached) {
             done.extend([Completion { waiter: held.waiter, outcome: held.outcome.map_err(Into::into) }]);

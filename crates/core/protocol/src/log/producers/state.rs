@@ -211,7 +211,7 @@ impl ProducerState {
 
     fn find_duplicate(&self, base: Sequence, batch: &BatchSummary) -> Option<SequenceCheck> {
         let last = last_sequence(base, batch);
-        if let Some(found) = self.batches.iter().find(|it| it.base_sequence() == base && it.last_sequence == last) {
+        if let Some(found) = self.batches.iter().find(|it| it.last_sequence == last && it.base_sequence() == base) {
             return Some(SequenceCheck::Duplicate { base_offset: found.base_offset(), timestamp: found.timestamp });
         }
 
