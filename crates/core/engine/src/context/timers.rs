@@ -1,5 +1,7 @@
 //! The broker's timers.
 
+use alloc::collections::VecDeque;
+
 use ottla_collections::OrdSet;
 use ottla_protocol::log::LogId;
 
@@ -98,30 +100,89 @@ pub(crate) enum RemoteTimer {
 /// The pending timers, ordered by deadline.
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
+    /// All timers but those in `produces`.
     due: OrdSet<(Mono, Timer)>,
+    /// The timeouts of Produce requests, sorted. A queue suits them, because most requests have the same timeout and
+    /// end in the order of their arrival.
+    produces: VecDeque<(Mono, RequestId)>,
 }
 
 impl Timers {
+    #[inline]
     pub(crate) fn set(&mut self, at: Mono, timer: Timer) {
-        self.due.insert((at, timer));
+        let Timer::Produce(id) = timer else {
+            self.due.insert((at, timer));
+            return;
+        };
+
+        if self.produces.back().is_none_or(|last| *last < (at, id)) {
+            self.produces.push_back((at, id));
+        } else if let Err(index) = self.produces.binary_search(&(at, id)) {
+            self.produces.insert(index, (at, id));
+        }
     }
 
+    #[inline]
     pub(crate) fn cancel(&mut self, at: Mono, timer: Timer) {
-        self.due.remove(&(at, timer));
+        let Timer::Produce(id) = timer else {
+            self.due.remove(&(at, timer));
+            return;
+        };
+
+        if self.produces.front() == Some(&(at, id)) {
+            self.produces.pop_front();
+        } else if let Ok(index) = self.produces.binary_search(&(at, id)) {
+            self.produces.remove(index);
+        }
     }
 
     pub(crate) fn next(&self) -> Option<Mono> {
-        self.due.first().map(|(at, _)| *at)
+        Mono::earliest(self.due.first().map(|(at, _)| *at), self.produces.front().map(|(at, _)| *at))
     }
 
     /// Removes and returns the earliest expired timer.
     pub(crate) fn take_due(&mut self, now: Mono) -> Option<Timer> {
-        let (at, timer) = *self.due.first()?;
+        let produce = self.produces.front().map(|(at, id)| (*at, Timer::Produce(*id)));
+        let (at, timer) = self.due.first().copied().into_iter().chain(produce).min()?;
         if at > now {
             return None;
         }
 
-        self.due.pop_first();
+        self.cancel(at, timer);
         Some(timer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn timers_fire_in_the_order_of_one_sorted_set(
+            changes in prop::collection::vec((any::<bool>(), any::<bool>(), 0..4_u64, 0..4_u64), 0..40),
+        ) {
+            let mut timers = Timers::default();
+            let mut model = OrdSet::new();
+            for (is_set, is_produce, micros, id) in changes {
+                let at = Mono::from_micros(micros);
+                let timer = if is_produce { Timer::Produce(RequestId(id)) } else { Timer::Fetch(RequestId(id)) };
+                if is_set {
+                    timers.set(at, timer);
+                    model.insert((at, timer));
+                } else {
+                    timers.cancel(at, timer);
+                    model.remove(&(at, timer));
+                }
+            }
+
+            for (at, timer) in model {
+                prop_assert_eq!(timers.next(), Some(at));
+                prop_assert_eq!(timers.take_due(at), Some(timer));
+            }
+            prop_assert_eq!(timers.next(), None);
+        }
     }
 }
