@@ -98,7 +98,9 @@ impl Machine {
         for effect in effects.drain(..) {
             match effect {
                 Effect::Respond(id, response) => outputs.push(Output::Response(id, response)),
-                Effect::RespondLater(id, response) => outputs.push(Output::Response(id, response.run())),
+                Effect::RespondWith(id, response) | Effect::RespondLater(id, response) => {
+                    outputs.push(Output::Response(id, response.run()))
+                }
                 Effect::Call(call) => outputs.push(Output::Call(call)),
                 Effect::Disk(job) => self.execute(job),
                 Effect::Compute(job) => self.inbox.push(job.run()),

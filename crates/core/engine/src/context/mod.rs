@@ -16,7 +16,7 @@ use ottla_protocol::messages::ResponseBody;
 use crate::api::authorization::Access;
 use crate::budget::{Budget, Budgets, Growth, OverBudget, Sender};
 use crate::config::NodeConfig;
-use crate::interface::effect::{Effect, Effects, Response};
+use crate::interface::effect::{Deferred, Effect, Effects, Response};
 use crate::interface::event::{Cause, EventKind, Events};
 use crate::interface::input::RequestId;
 use crate::metadata::Image;
@@ -80,6 +80,16 @@ impl Context<'_> {
             self.effects.push(Effect::Respond(request, response));
         } else {
             self.requests.complete_local(request, response);
+        }
+    }
+
+    /// Like [`Self::complete`], but leaves it to the driver to call `build` after the step. Whatever `build` owns is
+    /// then freed outside the step too. A response that is amended, or that goes to this node, is built at once.
+    pub(crate) fn complete_with(&mut self, request: RequestId, build: impl FnOnce() -> Response + Send + 'static) {
+        if !self.requests.has_amendment(request) && self.requests.close(request) {
+            self.effects.push(Effect::RespondWith(request, Deferred::new(build)));
+        } else {
+            self.complete(request, build());
         }
     }
 

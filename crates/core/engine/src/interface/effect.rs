@@ -130,7 +130,10 @@ pub enum SecurityChange {
 pub enum Effect {
     /// Complete a request.
     Respond(RequestId, Response),
-    /// Complete a request with a response that is too slow to build inside a step.
+    /// Complete a request with a response that is cheap to build, but needs no state of the node. The driver builds it
+    /// right after the step.
+    RespondWith(RequestId, Deferred<Response>),
+    /// Complete a request with a response that is too slow to build inside a step, or on a network thread.
     RespondLater(RequestId, Deferred<Response>),
     /// Validate record batches. CRC checks and decompression are too slow to run inside a step. The result arrives as
     /// `Input::RecordsChecked`.
@@ -181,8 +184,8 @@ pub struct Claim {
 /// The effects of a step, in order.
 pub type Effects = Vec<Effect>;
 
-/// A computation that the driver runs outside a step, because its cost grows with the cluster. It performs no I/O, and
-/// sees the node's state as of the step that created it.
+/// A computation that the driver runs outside a step. It performs no I/O, and sees the node's state as of the step that
+/// created it.
 pub struct Deferred<T>(Box<dyn FnOnce() -> T + Send>);
 
 impl<T> Deferred<T> {

@@ -64,6 +64,8 @@ impl Driver {
     }
 
     fn respond(&self, work: &mut Work) {
+        work.responses
+            .extend(work.unbuilt_responses.drain(..).map(|(responder, response)| (responder, response.run())));
         while work.responses.len() > RESPONSES_PER_TASK {
             let responses = work.responses.split_off(work.responses.len() - RESPONSES_PER_TASK);
             self.runtime.spawn(async move { deliver(responses) });

@@ -11,7 +11,7 @@
 //!   on a network thread, and the others on the pools of their log directory ([`disk_jobs`]).
 //! - The flushes of a log directory share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
-//! - Responses go to their connections, which send them in request order.
+//! - Responses are built, and go to their connections, which send them in request order.
 //! - Large Metadata responses, metadata snapshots and the balancer's plans are built on a pool ([`pools`]).
 //! - Jobs on remote storage run on threads of their own ([`remote`]).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
@@ -535,6 +535,10 @@ fn route_effect(
     let job = match effect {
         Effect::Respond(request, response) => {
             work.responses.extend(responders.remove(&request).map(|responder| (responder, response)));
+            return;
+        }
+        Effect::RespondWith(request, response) => {
+            work.unbuilt_responses.extend(responders.remove(&request).map(|responder| (responder, response)));
             return;
         }
         Effect::RespondLater(request, response) => {

@@ -17,7 +17,9 @@ use crate::peers::Queue;
 pub(super) struct Work {
     /// Responses to deliver.
     pub(super) responses: Vec<(Box<dyn Responder>, Response)>,
-    /// Responses to build and then deliver.
+    /// Responses to build on this thread and then deliver.
+    pub(super) unbuilt_responses: Vec<(Box<dyn Responder>, Deferred<Response>)>,
+    /// Responses to build on a pool and then deliver.
     pub(super) deferred_responses: Vec<(Box<dyn Responder>, Deferred<Response>)>,
     /// Snapshots to encode, and plans to compute.
     pub(super) computations: Vec<Deferred<Input>>,

@@ -211,7 +211,9 @@ impl Node {
                 return Some(Input::RecordsChecked(ticket, results.collect()));
             }
             Effect::Respond(id, response) => self.responses.push((id, response)),
-            Effect::RespondLater(id, response) => self.responses.push((id, response.run())),
+            Effect::RespondWith(id, response) | Effect::RespondLater(id, response) => {
+                self.responses.push((id, response.run()))
+            }
             Effect::Fatal(message) => self.fatal = Some(message),
             Effect::IdTaken => self.fatal = Some("the id is taken".into()),
             Effect::Claimed(claim) => self.fatal = Some(alloc::format!("{claim:?}")),

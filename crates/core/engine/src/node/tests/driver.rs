@@ -149,7 +149,10 @@ impl TestNode {
         let mut effects = Effects::new();
         self.node.step(self.now(), input, &mut effects, &mut self.events);
         assert_eq!(self.node.find_lost_wakeup(), None);
-        for effect in effects {
+        for mut effect in effects {
+            if let Effect::RespondWith(id, response) = effect {
+                effect = Effect::Respond(id, response.run());
+            }
             if let Effect::RespondLater(id, response) = effect {
                 self.deferred_responses += 1;
                 self.on_response(id, response.run());
@@ -166,6 +169,7 @@ impl TestNode {
                 Effect::IdTaken => self.fatal = Some("the id is taken".into()),
                 Effect::Claimed(claim) => self.fatal = Some(alloc::format!("{claim:?}")),
                 Effect::Ready
+                | Effect::RespondWith(..)
                 | Effect::RespondLater(..)
                 | Effect::Compute(_)
                 | Effect::Denied(_)

@@ -523,7 +523,9 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         match effect {
             Effect::Respond(id, response) => self.on_response(now, id, response),
-            Effect::RespondLater(id, response) => self.on_response(now, id, response.run()),
+            Effect::RespondWith(id, response) | Effect::RespondLater(id, response) => {
+                self.on_response(now, id, response.run())
+            }
             Effect::Compute(job) => self.schedule_report(now, job.run()),
             Effect::Ready => {
                 process.is_serving = true;
