@@ -6,20 +6,29 @@
 //! batch's validation rules applies. A decompression bomb thus mainly delays other requests that need the heavy pool. A
 //! failed attempt wastes only the work of decompressing up to its limit, rounded up to a whole block of the codec.
 //!
+//! The uncompressed batches of a small request are checked before it reaches the engine ([`PrecheckedBatch`]). The
+//! engine then appends them in the request's first step, unless their topic's rules call for more than that check.
+//!
 //! Schema ids are validated along with the batch. Validation that needs parsed schemas has its own pool, so it cannot
 //! delay other topics. If a schema is unknown, the registry catches up once and the batch is checked again.
 
 use ottla_engine::Input;
 use ottla_engine::effect::CheckJob;
+use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
+use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{
-    BatchView, CheckedBatch, DecompressError, RecordIter, SchemaRules, ValidationError, ValidationRules, check,
+    BatchView, CheckedBatch, DecompressError, PrecheckedBatch, RecordIter, SchemaRules, ValidationError,
+    ValidationRules, check,
 };
 use ottla_registry::validation::validate;
 
 use crate::registry::Replica;
 
+/// The maximum size of a request whose batches are checked in advance. It bounds the work that is wasted if the client
+/// is not authorized, or if the batches have to be checked again.
+const PRECHECK_BYTES: usize = 16 * 1024;
 /// The maximum decompressed size of a batch that is checked on a network thread.
 const INLINE_DECOMPRESSED_BYTES: u64 = 128 * 1024;
 /// A request's batches are checked on a network thread only if their total size, as received, is at most this.
@@ -34,6 +43,19 @@ const SCHEMA_DECOMPRESSED_BYTES: u64 = 64 * 1024 * 1024;
 pub const CATCH_UP_TIMEOUT_MS: i64 = 5_000;
 
 type Checked = Result<CheckedBatch, ValidationError>;
+
+/// Checks the batches of a small Produce request in advance, up to the first one for which that is not possible.
+/// `size_bytes` is the size of the request's frame.
+pub(crate) fn precheck(request: &mut Request, size_bytes: usize) {
+    let RequestBody::Produce(body) = &request.body else { return };
+    if size_bytes > PRECHECK_BYTES {
+        return;
+    }
+
+    let partitions = body.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let batches = partitions.map_while(|partition| PrecheckedBatch::new(partition.records.as_ref()?.in_memory()?));
+    request.prechecked = batches.collect();
+}
 
 /// Where a batch is checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

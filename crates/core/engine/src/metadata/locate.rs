@@ -51,6 +51,15 @@ impl Viewer<'_> {
     }
 }
 
+impl Topic {
+    /// Returns the log id of the partition with this index.
+    pub(crate) fn log(&self, partition: i32) -> Result<LogId, ErrorCode> {
+        let partition = PartitionId::new(partition);
+        self.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        Ok(LogId { topic_id: self.id, partition })
+    }
+}
+
 /// Returns the log id of a partition that exists for clients, whether or not this node hosts it.
 pub(crate) fn locate(image: &Image, topic: TopicRef<'_>, partition: i32) -> Result<LogId, ErrorCode> {
     locate_for(Viewer::Client, image, topic, partition)
@@ -63,10 +72,7 @@ pub(crate) fn locate_for(
     topic: TopicRef<'_>,
     partition: i32,
 ) -> Result<LogId, ErrorCode> {
-    let found = viewer.find(image, topic)?;
-    let partition = PartitionId::new(partition);
-    found.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    Ok(LogId { topic_id: found.id, partition })
+    viewer.find(image, topic)?.log(partition)
 }
 
 /// Returns the partition of a coordinator's topic that stores `key`, or `None` if that topic does not exist yet.

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use bytes::Bytes;
@@ -31,7 +32,14 @@ pub(super) fn unwrap(outer: &Request, envelope: &EnvelopeRequest) -> Result<(Box
     let address = decode_address(&envelope.client_host_address).ok_or(ErrorCode::InvalidRequest)?;
     let origin =
         Arc::new(Origin { peer: address.to_string().into(), address, principal, ..Origin::clone(&outer.origin) });
-    let request = Request { id: outer.id, origin, client_id: header.client_id, version: header.version, body };
+    let request = Request {
+        id: outer.id,
+        origin,
+        client_id: header.client_id,
+        version: header.version,
+        body,
+        prechecked: Vec::new(),
+    };
     let forwarded = Forwarded { envelope: outer.id, correlation_id: header.correlation_id, version: header.version };
     Ok((Box::new(request), forwarded))
 }

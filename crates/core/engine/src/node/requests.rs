@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
@@ -44,7 +45,7 @@ impl Node {
                 LocalMessage::Request(id, body) => {
                     let origin = self.local_origin.clone();
                     let version = *body.api_key().stable_versions().end();
-                    let request = Request { id, origin, client_id: None, version, body: *body };
+                    let request = Request { id, origin, client_id: None, version, body: *body, prechecked: Vec::new() };
                     self.dispatch(Box::new(request), Requester::Client(id), io)?;
                 }
                 LocalMessage::Response(call, body) => self.on_peer_response(call, body.map(|body| *body), io)?,

@@ -25,6 +25,8 @@
 //! horizon bit nor `LogAppendTime`. A batch with a producer id must have a producer epoch. A transactional batch must
 //! have a producer id.
 
+mod precheck;
+
 use bytes::Bytes;
 
 use super::build::{BatchBuilder, NewRecord};
@@ -38,6 +40,8 @@ use super::{
 };
 use crate::ErrorCode;
 use crate::ids::Timestamp;
+
+pub use precheck::PrecheckedBatch;
 
 /// The first Produce version that allows zstd batches (KIP-110).
 const FIRST_ZSTD_PRODUCE_VERSION: i16 = 7;
@@ -167,7 +171,9 @@ fn check_producer(header: &BatchHeader) -> Result<(), ValidationError> {
 
 /// The results of scanning a batch's records.
 struct RecordStats {
+    min_timestamp: Timestamp,
     max_timestamp: Timestamp,
+    all_have_keys: bool,
     offsets_are_sequential: bool,
 }
 
@@ -177,12 +183,19 @@ fn check_records(
     summary: &BatchSummary,
     rules: &ValidationRules,
 ) -> Result<RecordStats, ValidationError> {
-    let mut stats = RecordStats { max_timestamp: Timestamp::new(-1), offsets_are_sequential: true };
+    let mut stats = RecordStats {
+        min_timestamp: Timestamp::new(i64::MAX),
+        max_timestamp: Timestamp::new(-1),
+        all_have_keys: true,
+        offsets_are_sequential: true,
+    };
     let mut errors = RecordErrors::default();
     let base_timestamp = view.header().base_timestamp.get();
     let check_record = |index: u32, record: super::scan::ScannedRecord| {
         let timestamp = Timestamp::new(base_timestamp.wrapping_add(record.timestamp_delta));
+        stats.min_timestamp = stats.min_timestamp.min(timestamp);
         stats.max_timestamp = stats.max_timestamp.max(timestamp);
+        stats.all_have_keys &= record.has_key;
         stats.offsets_are_sequential &= u32::try_from(record.offset_delta) == Ok(index);
 
         if rules.requires_keys && !record.has_key {

@@ -21,7 +21,7 @@ mod varint;
 
 pub use batch::{BatchView, Batches, batches};
 pub use build::{BatchBuilder, NewRecord, RebuiltValue, empty_batch, rebuild_batch, with_producer};
-pub use check::{MAX_DECOMPRESSED_BYTES, MAX_RECORD_ERRORS, RecordErrors, check};
+pub use check::{MAX_DECOMPRESSED_BYTES, MAX_RECORD_ERRORS, PrecheckedBatch, RecordErrors, check};
 pub use compression::{Compressor, DecompressError, Decompressor, compress, decompress};
 pub use conditional::{REGISTRY_CLIENT_ID, REGISTRY_PROTOCOL_TYPE, conditional_base_offset, split_condition};
 pub use control::{ControlType, EndTxn, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};

@@ -17,6 +17,7 @@ use ottla_protocol::wire::{DecodeError, Reader};
 
 use super::pipeline::{RequestHead, api_of, pipelined};
 use super::quotas::{Meter, QuotaManager, Throttle};
+use crate::validation::precheck;
 
 const EXPENSIVE_BYTES: usize = 64 * 1024;
 const HUGE_BYTES: usize = 1024 * 1024;
@@ -151,7 +152,14 @@ impl Admission {
                 let version = header.version;
 
                 let client_id = header.client_id;
-                let request = Box::new(Request { id: next_id(), origin: Arc::clone(origin), client_id, version, body });
+                let request = Box::new(Request {
+                    id: next_id(),
+                    origin: Arc::clone(origin),
+                    client_id,
+                    version,
+                    body,
+                    prechecked: Vec::new(),
+                });
                 Ok(Decoded::Request(Received {
                     request,
                     correlation_id,
@@ -177,8 +185,8 @@ impl Admission {
         }
     }
 
-    /// Charges a request to its client's quotas, and splits it if it is too large for one step. The clock is read only
-    /// if there are quotas.
+    /// Charges a request to its client's quotas, and splits it if it is too large for one step, or checks its batches
+    /// if it is small. The clock is read only if there are quotas.
     pub fn admit(&self, received: Received, throttle: &Throttle, clock: impl FnOnce() -> Mono) -> Admitted {
         let Received { mut request, correlation_id, has_quotas, listener_type, size_bytes, rejection, .. } = received;
         let meter =
@@ -187,10 +195,14 @@ impl Admission {
 
         let version = request.version;
         let api = request.body.api_key();
-        let split = match rejection {
+        let mut split = match rejection {
             Some(response) => Split::Rejected(*response),
             None => split_request(request, self.max_page_partitions),
         };
+
+        if let Split::Whole(request) = &mut split {
+            precheck(request, size_bytes);
+        }
 
         // Nothing may be pipelined behind a split request, because its parts reach the engine one at a time.
         let pipelined_api = if matches!(split, Split::Whole(_)) { pipelined(api) } else { None };

@@ -28,8 +28,14 @@ fn intercept(rules: &mut Rules, body: impl Into<RequestBody>) -> (Option<Fault>,
         address: Ipv4Addr::LOCALHOST.into(),
         principal: Principal::anonymous(),
     });
-    let mut request =
-        Request { id: RequestId(1), origin, client_id: Some("app".into()), version: 13, body: body.into() };
+    let mut request = Request {
+        id: RequestId(1),
+        origin,
+        client_id: Some("app".into()),
+        version: 13,
+        body: body.into(),
+        prechecked: Vec::new(),
+    };
     let fault = rules.intercept(NodeId::new(1), &mut request, &|name| (name == "orders").then_some(ORDERS));
     (fault, request.body)
 }

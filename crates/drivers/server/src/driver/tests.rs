@@ -241,6 +241,7 @@ fn request(id: u64, connection: u64) -> Box<Request> {
         client_id: None,
         version: 0,
         body: ottla_protocol::messages::RequestBody::ApiVersions(Default::default()),
+        prechecked: Vec::new(),
     })
 }
 

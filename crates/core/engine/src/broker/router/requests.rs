@@ -84,7 +84,9 @@ impl Broker {
     fn serve_from_replicas(&mut self, request: &mut Request, body: ReplicaBody, cx: &mut Context<'_>) {
         let id = request.id;
         match body {
-            ReplicaBody::Produce(body) => self.produces.begin(request, body, &mut self.shared.replicas, cx),
+            ReplicaBody::Produce(body) => {
+                self.produces.begin(request, body, &mut self.shared.replicas, &mut self.verifier, cx)
+            }
             ReplicaBody::Fetch(body) => self.fetch(request, body, cx),
             ReplicaBody::ShareFetch(body) => self.shares.share_fetch(request, &body, &self.shared.replicas, cx),
             ReplicaBody::ShareAcknowledge(body) => {

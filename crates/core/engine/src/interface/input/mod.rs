@@ -13,7 +13,7 @@ use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
 use ottla_protocol::messages::RequestBody;
-use ottla_protocol::records::{CheckedBatch, ValidationError};
+use ottla_protocol::records::{CheckedBatch, PrecheckedBatch, ValidationError};
 use ottla_protocol::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
@@ -66,6 +66,9 @@ pub struct Request {
     pub version: i16,
     /// The body.
     pub body: RequestBody,
+    /// The batches of a Produce request that the driver has checked in advance, in the order of `body`. The node asks
+    /// for the validation of the others.
+    pub prechecked: Vec<PrecheckedBatch>,
 }
 
 /// An event for the node to handle.

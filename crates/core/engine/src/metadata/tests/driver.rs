@@ -432,6 +432,7 @@ fn build_request(connection: ConnectionId, listener: &str, id: RequestId, versio
         client_id: None,
         version,
         body,
+        prechecked: Vec::new(),
     }
 }
 

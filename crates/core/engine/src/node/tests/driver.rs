@@ -17,7 +17,7 @@ use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, RequestBody, ResponseBody};
-use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, check};
+use ottla_protocol::records::{BatchBuilder, NewRecord, PrecheckedBatch, ProducerBatch, check};
 
 use super::disks::Disks;
 use crate::api;
@@ -54,6 +54,8 @@ pub(super) struct TestNode {
     pub(super) client_id: &'static str,
     /// The address from which the requests come.
     pub(super) address: IpAddr,
+    /// The batches that the next request brings along as prechecked.
+    pub(super) prechecked: Vec<PrecheckedBatch>,
     /// How far the wall clock has been set forward.
     pub(super) clock_step_ms: i64,
     micros: u64,
@@ -85,6 +87,7 @@ impl TestNode {
             principal: Principal::anonymous(),
             client_id: "test",
             address: origin().address,
+            prechecked: Vec::new(),
             clock_step_ms: 0,
             micros: 0,
             incarnation: 1,
@@ -273,7 +276,9 @@ impl TestNode {
         self.versions.insert(id, version);
         let origin =
             Arc::new(Origin { connection, address: self.address, principal: self.principal.clone(), ..origin() });
-        let request = Request { id, origin, client_id: Some(self.client_id.into()), version, body: body.into() };
+        let prechecked = core::mem::take(&mut self.prechecked);
+        let request =
+            Request { id, origin, client_id: Some(self.client_id.into()), version, body: body.into(), prechecked };
         self.step(Input::Request(request.into()));
         id
     }

@@ -3,7 +3,7 @@ use alloc::vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::log::{DiskJob, StorageErrorKind};
-use ottla_protocol::records::ProducerBatch;
+use ottla_protocol::records::{PrecheckedBatch, ProducerBatch};
 
 use super::driver::{TestNode, batch, values};
 use super::{produce, produced};
@@ -166,6 +166,61 @@ fn requests_on_one_connection_are_appended_in_order() {
     assert_eq!(produced(m.response(third))[0].base_offset, 0);
     assert_eq!(produced(m.response(first))[0].base_offset, 1);
     assert_eq!(produced(m.response(second))[0].base_offset, 2);
+}
+
+#[test]
+fn prechecked_batch_is_appended_without_a_validation() {
+    let mut m = TestNode::new();
+    m.create_topic("orders", 1, &[]);
+    m.hold(|effect| is_check(effect) || is_flush(effect));
+
+    let bytes = batch(&["a"], None);
+    m.prechecked.extend(PrecheckedBatch::new(&bytes));
+    let id = m.send(9, produce(-1, "orders", vec![(0, bytes)]));
+    assert_eq!(m.log("orders", 0).end(), Offset::new(1));
+    assert!(m.take_response(id).is_none(), "the batch is not flushed yet");
+
+    m.release();
+    assert_eq!(produced(m.response(id))[0].error_code, 0);
+}
+
+#[test]
+fn prechecked_batch_waits_for_earlier_requests_of_its_connection() {
+    let mut m = TestNode::new();
+    m.create_topic("orders", 1, &[]);
+    m.hold(is_check);
+    let first = m.send(9, produce(-1, "orders", vec![(0, batch(&["a"], producer_batch(0)))]));
+
+    let bytes = batch(&["b"], producer_batch(1));
+    m.prechecked.extend(PrecheckedBatch::new(&bytes));
+    let second = m.send(9, produce(-1, "orders", vec![(0, bytes)]));
+    assert_eq!(m.log("orders", 0).end(), Offset::ZERO);
+
+    m.release();
+    assert_eq!([first, second].map(|id| produced(m.response(id))[0].base_offset), [0, 1]);
+}
+
+#[test]
+fn prechecked_batches_are_matched_with_their_partitions() {
+    let mut m = TestNode::new();
+    m.create_topic("orders", 3, &[("max.message.bytes", "100")]);
+
+    // The first batch is for an unknown partition, the third is too large, and the last is not prechecked.
+    let large = "x".repeat(100);
+    let batches = [(7, "a"), (0, "b"), (1, &large), (2, "c")].map(|(index, value)| (index, batch(&[value], None)));
+    m.prechecked.extend(batches[..3].iter().filter_map(|(_, bytes)| PrecheckedBatch::new(bytes)));
+
+    let results = produced(m.request(9, produce(-1, "orders", batches.into())));
+    let codes = results.iter().map(|result| (result.index, ErrorCode::from_wire(result.error_code)));
+    let expected = [
+        (7, ErrorCode::UnknownTopicOrPartition),
+        (0, ErrorCode::None),
+        (1, ErrorCode::MessageTooLarge),
+        (2, ErrorCode::None),
+    ];
+    assert_eq!(vec::Vec::from_iter(codes), expected);
+    assert_eq!(values(&m.log("orders", 0).log.concat()), [(0, "b".into())]);
+    assert_eq!(values(&m.log("orders", 2).log.concat()), [(0, "c".into())]);
 }
 
 #[test]

@@ -61,7 +61,14 @@ fn with_records() -> TestNode {
 }
 
 fn split(version: i16, body: impl Into<RequestBody>) -> Split {
-    let request = Request { id: RequestId(1), origin: origin().into(), client_id: None, version, body: body.into() };
+    let request = Request {
+        id: RequestId(1),
+        origin: origin().into(),
+        client_id: None,
+        version,
+        body: body.into(),
+        prechecked: Vec::new(),
+    };
     split_request(request.into(), PAGE)
 }
 

@@ -6,8 +6,8 @@
 use ottla_protocol::ids::{ProducerId, ProducerIdAndEpoch};
 use ottla_protocol::memory::StateKind;
 
+use super::PendingProduce;
 use super::established::EstablishedProducers;
-use super::{Checked, PendingProduce};
 use crate::budget::{Growth, Sender};
 use crate::context::Context;
 use crate::replica::{PRODUCER_BYTES, Replicas};
@@ -16,17 +16,15 @@ impl PendingProduce {
     /// Rejects the batches of producers that are new to their partition, and for which there is no memory.
     pub(super) fn admit_producers(
         &mut self,
-        results: &Checked,
         established: &mut EstablishedProducers,
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) {
         let mut usage = cx.usage(StateKind::ProducerIds, replicas.producer_bytes());
-        for (job, result) in results.iter().enumerate() {
-            let Ok(batch) = result else { continue };
-            let Some(producer) = batch.summary.producer else { continue };
+        for slot in 0..self.slots.len() {
+            let Some(summary) = self.slots[slot].summary() else { continue };
+            let Some(producer) = summary.producer else { continue };
             let producer = ProducerIdAndEpoch { id: producer.id, epoch: producer.epoch };
-            let slot = self.jobs[job];
             let Some(log) = self.slots[slot].log else { continue };
 
             // While the usage is low, it is cheaper to admit a known producer again than to look it up.
@@ -36,7 +34,7 @@ impl PendingProduce {
             }
 
             let sender = Sender::new(&self.origin, self.client_id.as_deref());
-            if batch.summary.is_transactional {
+            if summary.is_transactional {
                 // The transaction's marker would add the producer anyway. The coordinator rejects the client's next
                 // transactional id instead.
                 cx.record_growth(usage, Growth::Existing(PRODUCER_BYTES), sender);

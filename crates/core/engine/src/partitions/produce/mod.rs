@@ -2,7 +2,7 @@
 //!
 //! | stage | event | next |
 //! |---|---|---|
-//! | | the request arrives | `Checking`, or complete if every partition is rejected |
+//! | | the request arrives | `Checking`, `Checked` if all batches are prechecked, or complete if all are rejected |
 //! | `Checking` | `RecordsChecked` | `Checked` |
 //! | `Checked` | all earlier requests of the connection have been appended | `Verifying` or `Appending` |
 //! | `Verifying` | the transaction coordinator has responded | `Appending` |
@@ -18,6 +18,7 @@ mod established;
 mod memory;
 mod response;
 mod restore;
+mod slot;
 mod transactions;
 mod validate;
 
@@ -27,9 +28,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, ProducerIdAndEpoch};
-use ottla_protocol::log::{LogId, Ticket};
-use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
+use ottla_protocol::ids::ProducerIdAndEpoch;
+use ottla_protocol::log::Ticket;
+use ottla_protocol::messages::ProduceRequest;
+use ottla_protocol::messages::produce_request::TopicProduceData;
 use ottla_protocol::records::{CheckedBatch, ValidationError};
 
 use crate::context::{Context, Timer};
@@ -39,37 +41,21 @@ use crate::interface::input::{ConnectionId, Origin, Request, RequestId};
 use crate::metadata::Viewer;
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
-use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, TransactionCheck, Waiter};
+use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, Waiter};
 
 use established::EstablishedProducers;
+use slot::{Progress, Slot};
 use validate::Admission;
 
 const APPENDED_BEFORE_END: &str = "a request does not end before it is appended";
-
-type Checked = Vec<Result<CheckedBatch, ValidationError>>;
 
 /// The progress of a request.
 #[derive(Debug)]
 enum Stage {
     Checking,
-    Checked(Checked),
-    Verifying(Checked),
+    Checked,
+    Verifying,
     Appending { deadline: Option<Mono> },
-}
-
-/// One partition of a request.
-#[derive(Debug)]
-struct Slot {
-    /// The position of the partition's entry in the response: the index in the topic list, then in the partition list.
-    position: (usize, usize),
-    /// The partition's log; `None` if the partition is not in the metadata.
-    log: Option<LogId>,
-    /// Whether the partition is still waiting for its result.
-    is_open: bool,
-    check: TransactionCheck,
-    /// For a conditional append, the offset at which the batch must be appended. For a restore, the offset that the
-    /// log must have reached.
-    expected_offset: Option<Offset>,
 }
 
 /// A Produce request in flight.
@@ -89,13 +75,12 @@ struct PendingProduce {
     /// The producer of the transactional batches. `None` until the batches are validated.
     producer: Option<ProducerIdAndEpoch>,
     arrived: Mono,
+    /// The request's topics and partitions without their records, which the response repeats.
+    topics: Vec<TopicProduceData>,
+    /// One slot for each partition in `topics`, in the same order.
     slots: Vec<Slot>,
-    /// For each validation job in the request's `CheckRecords` effect, the index of its partition in `slots`.
-    jobs: Vec<usize>,
+    /// The number of slots that have no result yet.
     open_slots: usize,
-    /// Whether any partition has an error. With `acks=0`, the connection is then closed.
-    has_failed: bool,
-    response: ProduceResponse,
     stage: Stage,
 }
 
@@ -110,19 +95,20 @@ pub(crate) struct Produces {
 }
 
 impl Produces {
-    /// Starts a request by submitting its batches for validation.
+    /// Starts a request by submitting its batches for validation, or by appending them if none needs that.
     pub(crate) fn begin(
         &mut self,
         request: &mut Request,
         body: ProduceRequest,
         replicas: &mut Replicas,
+        verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
+        let id = request.id;
         let report = restore::mirror_report(&body);
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
-        if jobs.is_empty() {
-            pending.finish(request.id, cx);
-            return;
+        if pending.open_slots == 0 {
+            return pending.finish(cx);
         }
 
         if Viewer::of(request).is_restore() {
@@ -130,28 +116,41 @@ impl Produces {
         }
 
         pending.client_id = request.client_id.take();
-        if let Some(predecessor) = self.latest.insert(request.origin.connection, request.id) {
-            self.unappended(predecessor).successor = Some(request.id);
+        if let Some(predecessor) = self.latest.insert(request.origin.connection, id) {
+            self.unappended(predecessor).successor = Some(id);
             pending.has_predecessor = true;
         }
-        self.pending.insert(request.id, pending);
 
-        // A request has one validation at a time, so its id serves as the ticket.
-        cx.effects.push(Effect::CheckRecords(Ticket(request.id.0), jobs));
+        if jobs.is_empty() {
+            pending.stage = Stage::Checked;
+        } else {
+            // A request has one validation at a time, so its id serves as the ticket.
+            cx.effects.push(Effect::CheckRecords(Ticket(id.0), jobs));
+        }
+
+        let is_oldest = !pending.has_predecessor;
+        self.pending.insert(id, pending);
+        if is_oldest {
+            self.append_in_order(Some(id), replicas, verifier, cx);
+        }
     }
 
     /// Stores a request's validation results, then appends the connection's validated requests in order.
     pub(crate) fn on_records_checked(
         &mut self,
         ticket: Ticket,
-        results: Checked,
+        results: Vec<Result<CheckedBatch, ValidationError>>,
         replicas: &mut Replicas,
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
         let id = RequestId(ticket.0);
         let pending = self.unappended(id);
-        pending.stage = Stage::Checked(results);
+        pending.stage = Stage::Checked;
+
+        for (slot, result) in pending.slots.iter_mut().filter(|slot| slot.is_checking()).zip(results) {
+            slot.progress = Progress::Checked(result);
+        }
 
         if !pending.has_predecessor {
             self.append_in_order(Some(id), replicas, verifier, cx);
@@ -168,12 +167,10 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         let pending = self.unappended(id);
-        let Stage::Verifying(results) = core::mem::replace(&mut pending.stage, Stage::Checking) else {
-            unreachable!("a request stays in the Verifying stage until its verdicts arrive")
-        };
+        assert!(matches!(pending.stage, Stage::Verifying), "{id:?} gets verdicts in the stage {:?}", pending.stage);
         pending.apply_verdicts(verdicts, replicas, cx);
 
-        let successor = self.append(id, results, replicas, cx);
+        let successor = self.append(id, replicas, cx);
         self.append_in_order(successor, replicas, verifier, cx);
     }
 
@@ -190,27 +187,20 @@ impl Produces {
             let pending = self.pending.get_mut(&id).expect(APPENDED_BEFORE_END);
             pending.has_predecessor = false;
 
-            let Stage::Checked(results) = &mut pending.stage else { return };
-            let results = core::mem::take(results);
-            pending.admit_producers(&results, &mut self.established, replicas, cx);
+            let Stage::Checked = pending.stage else { return };
+            pending.admit_producers(&mut self.established, replicas, cx);
 
-            if let Some(verification) = pending.prepare_transaction(&results, replicas, cx) {
-                pending.stage = Stage::Verifying(results);
+            if let Some(verification) = pending.prepare_transaction(replicas, cx) {
+                pending.stage = Stage::Verifying;
                 return verifier.submit(verification);
             }
 
-            oldest = self.append(id, results, replicas, cx);
+            oldest = self.append(id, replicas, cx);
         }
     }
 
     /// Appends the batches of a connection's oldest request. Returns the request's successor.
-    fn append(
-        &mut self,
-        id: RequestId,
-        results: Checked,
-        replicas: &mut Replicas,
-        cx: &mut Context<'_>,
-    ) -> Option<RequestId> {
+    fn append(&mut self, id: RequestId, replicas: &mut Replicas, cx: &mut Context<'_>) -> Option<RequestId> {
         let pending = self.pending.get_mut(&id).expect(APPENDED_BEFORE_END);
         let successor = pending.successor;
         if successor.is_none() {
@@ -225,18 +215,17 @@ impl Produces {
         }
 
         let mut done = Vec::new();
-        for (slot, result) in core::mem::take(&mut pending.jobs).into_iter().zip(results) {
-            match result {
-                // The memory budget or the transaction checks have already rejected the partition.
-                _ if !pending.slots[slot].is_open => {}
-                Err(error) => pending.reject_records(slot, error, replicas, cx),
-                Ok(batch) => pending.append(ProduceSlot { request: id, slot }, batch, replicas, &mut done, cx),
+        for slot in 0..pending.slots.len() {
+            match pending.slots[slot].start_append() {
+                None => {}
+                Some(Err(error)) => pending.reject_records(slot, error, replicas, cx),
+                Some(Ok(batch)) => pending.append(ProduceSlot { request: id, slot }, batch, replicas, &mut done, cx),
             }
         }
 
         if pending.open_slots == 0 {
             self.end(id, cx);
-        } else {
+        } else if !done.is_empty() {
             self.complete(done, replicas, cx);
         }
 
@@ -293,11 +282,11 @@ impl Produces {
     }
 
     fn end(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let mut pending = self.pending.remove(&id).expect("the caller has looked the request up");
+        let pending = self.pending.remove(&id).expect("the caller has looked the request up");
         if let Stage::Appending { deadline: Some(at) } = pending.stage {
             cx.timers.cancel(at, Timer::Produce(id));
         }
-        pending.finish(id, cx);
+        pending.finish(cx);
     }
 }
 

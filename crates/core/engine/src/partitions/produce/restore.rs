@@ -9,8 +9,9 @@ use ottla_protocol::extension::mirror::MirrorReport;
 use ottla_protocol::extension::tags::MIRROR_REPORT_TAG;
 use ottla_protocol::messages::ProduceRequest;
 
+use super::slot::Progress;
 use super::validate::Admission;
-use super::{Produces, Slot, Stage};
+use super::{Produces, Stage};
 use crate::context::{Context, Timer};
 use crate::replica::{Completion, ProduceSlot, Replicas, Waiter};
 
@@ -34,16 +35,17 @@ impl Produces {
     ) {
         let Admission { mut pending, jobs } = admission;
         let mut done = Vec::new();
-        for (slot, job) in core::mem::take(&mut pending.jobs).into_iter().zip(jobs) {
-            let Slot { log, expected_offset, .. } = pending.slots[slot];
-            let replica = log.and_then(|log| replicas.get_mut(log)).expect("admission has found the replica");
+        let admitted = pending.slots.iter_mut().enumerate().filter(|(_, slot)| slot.is_checking());
+        for ((index, slot), job) in admitted.zip(jobs) {
+            slot.progress = Progress::Appending;
+            let replica = slot.log.and_then(|log| replicas.get_mut(log)).expect("admission has found the replica");
 
             if let Some(report) = report.take() {
                 replica.on_mirror_report(report, cx.now.mono);
             }
 
-            let previous_end = expected_offset.expect("admission requires the offset from a restore");
-            let waiter = Waiter::Produce(ProduceSlot { request: pending.id, slot });
+            let previous_end = slot.expected_offset.expect("admission requires the offset from a restore");
+            let waiter = Waiter::Produce(ProduceSlot { request: pending.id, slot: index });
             let result = replica.append_restored(&job.records, previous_end, waiter, cx.now, &mut done, cx.effects);
             if let Err(error) = result {
                 done.push(Completion { waiter, outcome: Err(error) });

@@ -8,7 +8,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::records::ProducerBatch;
 
-use super::{Checked, PendingProduce};
+use super::PendingProduce;
 use crate::context::Context;
 use crate::coordinators::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, WriteRequest};
 use crate::replica::{Replicas, TransactionCheck};
@@ -22,17 +22,16 @@ impl PendingProduce {
     /// any.
     pub(super) fn prepare_transaction(
         &mut self,
-        results: &Checked,
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) -> Option<Verification> {
         let mut batches: Vec<(usize, ProducerBatch)> = Vec::new();
-        for (slot, result) in self.jobs.iter().zip(results) {
-            if let Ok(batch) = result
-                && batch.summary.is_transactional
-                && let Some(producer) = batch.summary.producer
+        for (index, slot) in self.slots.iter().enumerate() {
+            if let Some(summary) = slot.summary()
+                && summary.is_transactional
+                && let Some(producer) = summary.producer
             {
-                batches.push((*slot, producer));
+                batches.push((index, producer));
             }
         }
 

@@ -2,37 +2,42 @@
 
 use alloc::boxed::Box;
 use alloc::string::ToString as _;
-use alloc::vec::Vec;
+use alloc::vec::{self, Vec};
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
+use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
-use ottla_protocol::records::{REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
+use ottla_protocol::records::{PrecheckedBatch, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
-use super::{PendingProduce, Slot, Stage};
+use super::slot::{Progress, Slot};
+use super::{PendingProduce, Stage};
 use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::CheckJob;
 use crate::interface::input::{ConnectionId, Request};
-use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal, locate_for};
+use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal};
 use crate::replica::{Acks, Replicas, TransactionCheck};
 
 /// Kafka lets clients with this id write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
 
-/// A request in which each partition is either rejected or has a validation job.
+/// A request in which each partition is rejected, has a valid batch, or has a validation job.
 pub(super) struct Admission {
     pub(super) pending: Box<PendingProduce>,
     pub(super) jobs: Vec<CheckJob>,
 }
 
-pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas, cx: &mut Context<'_>) -> Admission {
+pub(super) fn admit(
+    request: &mut Request,
+    mut body: ProduceRequest,
+    replicas: &Replicas,
+    cx: &mut Context<'_>,
+) -> Admission {
     let acks = Acks::from_wire(body.acks);
     let partition_count = body.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
     let mut pending = Box::new(PendingProduce {
@@ -48,25 +53,27 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
         transactional_id: body.transactional_id,
         producer: None,
         arrived: cx.now.mono,
+        topics: Vec::new(),
         slots: Vec::with_capacity(partition_count),
-        jobs: Vec::with_capacity(partition_count),
-        open_slots: 0,
-        has_failed: false,
-        response: ProduceResponse { responses: Vec::with_capacity(body.topic_data.len()), ..Default::default() },
+        open_slots: partition_count,
         stage: Stage::Checking,
     });
 
-    let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
-    let jobs = Vec::with_capacity(partition_count);
-
-    let logs = (partition_count > 1).then(OrdSet::new);
-    let mut admitter =
-        Admitter { pending: &mut pending, jobs, logs, replicas, is_registry, viewer: Viewer::of(request) };
-    for topic in body.topic_data {
+    let mut admitter = Admitter {
+        pending: &mut pending,
+        jobs: Vec::new(),
+        prechecked: core::mem::take(&mut request.prechecked).into_iter(),
+        logs: (partition_count > 1).then(OrdSet::new),
+        replicas,
+        is_registry: request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID),
+        viewer: Viewer::of(request),
+    };
+    for topic in &mut body.topic_data {
         admitter.topic(topic, acks.is_some(), request, cx);
     }
 
     let jobs = admitter.jobs;
+    pending.topics = body.topic_data;
     Admission { pending, jobs }
 }
 
@@ -83,6 +90,8 @@ fn may_write(request: &Request, topic: &str) -> bool {
 struct Admitter<'a> {
     pending: &'a mut PendingProduce,
     jobs: Vec<CheckJob>,
+    /// The prechecked batches of the remaining partitions, and of those that the authorizer has removed.
+    prechecked: vec::IntoIter<PrecheckedBatch>,
     /// The logs seen so far; `None` if the request has only one partition.
     logs: Option<OrdSet<LogId>>,
     replicas: &'a Replicas,
@@ -91,45 +100,41 @@ struct Admitter<'a> {
     viewer: Viewer<'a>,
 }
 
-/// A partition that has passed the checks.
-struct Admitted {
-    job: CheckJob,
-    expected_offset: Option<Offset>,
-}
-
 impl Admitter<'_> {
-    fn topic(&mut self, topic: TopicProduceData, acks_are_valid: bool, request: &Request, cx: &mut Context<'_>) {
+    /// Adds a slot for each partition of a topic, and leaves only their indexes in `topic`.
+    fn topic(&mut self, topic: &mut TopicProduceData, acks_are_valid: bool, request: &Request, cx: &mut Context<'_>) {
+        let image = cx.image;
         let named = TopicIds::PRODUCE.topic(self.pending.version, &topic.name, topic.topic_id);
-        let is_writable = match named {
-            TopicRef::Name(name) => may_write(request, name),
-            TopicRef::Id(id) => cx.image.topics.by_id(id).is_none_or(|found| may_write(request, &found.name)),
+        let found = self.viewer.find(image, named);
+        let is_writable = match (named, found) {
+            (_, Ok(found)) => may_write(request, &found.name),
+            (TopicRef::Name(name), Err(_)) => may_write(request, name),
+            (TopicRef::Id(id), Err(_)) => image.topics.by_id(id).is_none_or(|hidden| may_write(request, &hidden.name)),
         };
 
-        let topic_index = self.pending.response.responses.len();
-        let count = topic.partition_data.len();
-        self.pending
-            .response
-            .responses
-            .push(TopicProduceResponse { partition_responses: Vec::with_capacity(count), ..Default::default() });
+        for entry in &mut topic.partition_data {
+            // The rest of the entry would keep the request's buffer alive until the response.
+            let index = entry.index;
+            let data = core::mem::replace(entry, PartitionProduceData { index, ..Default::default() });
 
-        for partition in topic.partition_data {
-            let located = locate_for(self.viewer, cx.image, named, partition.index);
+            let located = found.and_then(|found| found.log(index));
             let result = if !acks_are_valid {
                 located.and(Err(ErrorCode::InvalidRequiredAcks))
             } else if !is_writable {
                 Err(ErrorCode::InvalidTopicException)
             } else {
-                located.and_then(|log| self.admit(log, &partition, cx))
+                located.and_then(|log| self.admit(log, data, cx))
             };
-            self.slot(topic_index, partition.index, located.ok(), result, cx);
-        }
 
-        let response = &mut self.pending.response.responses[topic_index];
-        response.name = topic.name;
-        response.topic_id = topic.topic_id;
+            if let Err(code) = result {
+                self.add_slot(located.ok(), Progress::Checking, None);
+                self.pending.reject(self.pending.slots.len() - 1, code, cx);
+            }
+        }
     }
 
-    fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
+    /// Adds a slot for a partition, unless it fails the checks.
+    fn admit(&mut self, log: LogId, data: PartitionProduceData, cx: &Context<'_>) -> Result<(), ErrorCode> {
         // Reject a second entry for the same partition, because the two results would be indistinguishable in the
         // response.
         if self.logs.as_mut().is_some_and(|logs| !logs.insert(log)) {
@@ -138,43 +143,32 @@ impl Admitter<'_> {
 
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
-
         let rules = rules(&replica.config, &cx.config.memory, self.pending.version, cx.now.wall);
+        let schema_rules = schema_rules(&replica.config, &replica.name.topic);
+
+        let is_ordinary = schema_rules.is_none() && !self.is_registry && !self.viewer.is_restore();
+        if is_ordinary
+            && let Some(prechecked) = self.prechecked.find(|batch| batch.is_from(records))
+            && let Some(batch) = prechecked.accept(&rules)
+        {
+            self.add_slot(Some(log), Progress::Checked(Ok(batch)), None);
+            return Ok(());
+        }
+
         let conditional = if self.is_registry { split_condition(records) } else { None };
         let (expected_offset, records) = match conditional {
             Some((expected, records)) => (Some(expected), records),
-            None if self.viewer.is_restore() => (Some(previous_end(data)?), records.clone()),
+            None if self.viewer.is_restore() => (Some(previous_end(&data)?), records.clone()),
             None => (None, records.clone()),
         };
 
-        let schema_rules = schema_rules(&replica.config, &replica.name.topic);
-        Ok(Admitted { job: CheckJob { records, rules, schema_rules }, expected_offset })
+        self.jobs.push(CheckJob { records, rules, schema_rules });
+        self.add_slot(Some(log), Progress::Checking, expected_offset);
+        Ok(())
     }
 
-    fn slot(
-        &mut self,
-        topic_index: usize,
-        index: i32,
-        log: Option<LogId>,
-        result: Result<Admitted, ErrorCode>,
-        cx: &mut Context<'_>,
-    ) {
-        let topic = &mut self.pending.response.responses[topic_index];
-        let position = (topic_index, topic.partition_responses.len());
-        topic.partition_responses.push(PartitionProduceResponse { index, base_offset: -1, ..Default::default() });
-
-        let slot = self.pending.slots.len();
-        let expected_offset = result.as_ref().ok().and_then(|admitted| admitted.expected_offset);
-        self.pending.slots.push(Slot { position, log, is_open: true, check: TransactionCheck::None, expected_offset });
-        self.pending.open_slots += 1;
-
-        match result {
-            Ok(Admitted { job, .. }) => {
-                self.pending.jobs.push(slot);
-                self.jobs.push(job);
-            }
-            Err(code) => self.pending.reject(slot, code, cx),
-        }
+    fn add_slot(&mut self, log: Option<LogId>, progress: Progress, expected_offset: Option<Offset>) {
+        self.pending.slots.push(Slot { log, progress, check: TransactionCheck::None, expected_offset });
     }
 }
 

@@ -487,3 +487,61 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn precheck_accepts_only_the_buffer_of_an_uncompressed_batch() {
+    let bytes = batch(Compression::None, 3);
+    let prechecked = PrecheckedBatch::new(&bytes).unwrap();
+    assert!(prechecked.is_from(&bytes.clone()));
+    assert!(!prechecked.is_from(&bytes.slice(..HEADER_BYTES)));
+    assert!(!prechecked.is_from(&Bytes::copy_from_slice(&bytes)));
+    assert_eq!(prechecked.accept(&RULES), check(&bytes, &RULES).ok());
+
+    assert!(PrecheckedBatch::new(&batch(Compression::Lz4, 3)).is_none());
+}
+
+fn any_rules() -> impl Strategy<Value = ValidationRules> {
+    let limit_ms = || prop::sample::select(vec![0, 2, i64::MAX]);
+    let limit_bytes = || prop::sample::select(vec![120, u32::MAX, u32::MAX]);
+    let bases = vec![
+        RULES,
+        ValidationRules { requires_keys: true, ..RULES },
+        ValidationRules { timestamp_type: TimestampType::LogAppendTime, ..RULES },
+        rules_with_codec(Compression::None),
+        rules_with_codec(Compression::Lz4),
+    ];
+
+    let parts = (prop::sample::select(bases), limit_ms(), limit_ms(), limit_bytes(), limit_bytes());
+    parts.prop_map(|(base, timestamp_before_max_ms, timestamp_after_max_ms, max_message_bytes, segment_bytes)| {
+        ValidationRules { timestamp_before_max_ms, timestamp_after_max_ms, max_message_bytes, segment_bytes, ..base }
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(4096))]
+
+    #[test]
+    fn precheck_accepts_only_what_check_accepts_unchanged(
+        records in prop::collection::vec((prop_oneof![5 => -3..4_i64, 1 => Just(NOW.get() + 1)], any::<bool>()), 1..4),
+        change in prop::option::of((any::<prop::sample::Index>(), any::<u8>(), any::<bool>())),
+        rules in any_rules(),
+    ) {
+        let mut builder = BatchBuilder::new();
+        for (ago_ms, has_key) in records {
+            builder.push(&NewRecord { key: has_key.then_some(b"key".as_slice()), ..record(ago_ms) });
+        }
+
+        let mut bytes = builder.build().to_vec();
+        if let Some((position, value, fixes_checksum)) = change {
+            *position.get_mut(&mut bytes) = value;
+            if fixes_checksum {
+                write_crc(&mut bytes);
+            }
+        }
+
+        let bytes = Bytes::from(bytes);
+        if let Some(accepted) = PrecheckedBatch::new(&bytes).and_then(|batch| batch.accept(&rules)) {
+            prop_assert_eq!(check(&bytes, &rules), Ok(accepted));
+        }
+    }
+}
