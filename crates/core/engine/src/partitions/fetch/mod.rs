@@ -40,7 +40,7 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 use crate::budget::Growth;
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::interface::effect::Effect;
+use crate::interface::effect::{Effect, Response};
 use crate::interface::input::{Request, RequestId};
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
@@ -107,7 +107,7 @@ impl Fetches {
             self.admit_session(request, &mut body, cx);
         }
 
-        let (session, partitions) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
+        let (session, mut slots) = match self.sessions.resolve(request.id, body, &requester, cx.now.mono) {
             Ok(resolved) => resolved,
             Err(code) => {
                 let response = FetchResponse { error_code: code.code(), ..Default::default() };
@@ -116,8 +116,10 @@ impl Fetches {
             }
         };
 
+        requester.authorize(&mut slots, cx);
+
         let follower = requester.follower.map(|it| it.node);
-        let mut fetch = Fetch {
+        let fetch = Fetch {
             requester,
             reader: Reader { client_id: request.client_id.take(), peer: request.origin.peer.clone() },
             min_bytes,
@@ -126,11 +128,10 @@ impl Fetches {
             max_wait_ms,
             deadline: (max_wait_ms > 0).then(|| cx.now.mono.plus_ms(max_wait_ms)),
             session,
-            slots: Vec::new(),
+            slots,
             read: None,
         };
 
-        fetch.add_partitions(partitions, cx);
         self.pending.insert(request.id, Box::new(fetch));
         Some((request.id, follower))
     }
@@ -146,7 +147,7 @@ impl Fetches {
         let fetch = self.pending.get_mut(&id).expect("a request is pending until it is finished");
         let has_backlog = self.sessions.session_of(fetch.session).is_some_and(|session| {
             if session.has_activated() {
-                fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
+                fetch.add_slots(session.list_activated(fetch.slots.len()), cx);
             }
             session.has_backlog
         });
@@ -166,14 +167,14 @@ impl Fetches {
         let is_final = (reads.has_remote && self.remote.poll(fetch, is_final, replicas, cx)) || is_final;
         if !reads.jobs.is_empty() {
             let ticket = cx.tickets.next();
-            fetch.read = Some(Read { ticket, slots: reads.slots, is_final });
+            fetch.read = Some(Read { ticket, is_final });
             self.by_ticket.insert(ticket, id);
             let job = if fetch.requester.is_local() { DiskJob::Load } else { DiskJob::Read };
             cx.effects.push(Effect::Disk(job(ticket, reads.jobs, fetch.max_bytes)));
         } else if is_final || fetch.min_bytes == 0 {
             self.finish(id, replicas, cx);
         } else {
-            self.park(id, 0, replicas, cx);
+            self.park(id, 0, cx);
         }
     }
 
@@ -187,11 +188,10 @@ impl Fetches {
     ) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let Read { slots, is_final, .. } = fetch.read.take().expect("a request has one read in flight per ticket");
+        let Read { is_final, .. } = fetch.read.take().expect("a request has one read in flight per ticket");
 
         let mut failed = false;
-        for (index, result) in slots.into_iter().zip(results) {
-            let slot = &mut fetch.slots[index];
+        for (slot, result) in fetch.slots.iter_mut().filter(|slot| slot.is_in_job).zip(results) {
             match result.and_then(|read| plan::check_refetch_source(read, slot, &fetch.requester, replicas)) {
                 Ok(read) => slot.read = Some(read),
                 Err(error) => {
@@ -199,7 +199,7 @@ impl Fetches {
                     let found = core::mem::replace(&mut slot.lookup, Err(code)).ok();
                     let is_follower = fetch.requester.follower.is_some();
                     slot.before_damage =
-                        if is_follower && error.kind == StorageErrorKind::Corrupt { found } else { None };
+                        if is_follower && error.kind == StorageErrorKind::Corrupt { found.map(Box::new) } else { None };
                     failed = true;
                 }
             }
@@ -211,20 +211,19 @@ impl Fetches {
         let is_expired = fetch.deadline.is_none_or(|deadline| deadline <= cx.now.mono);
         if is_final || failed || is_expired || size_bytes >= fetch.min_bytes {
             self.finish(id, replicas, cx);
+        } else if fetch.is_stale(replicas, cx)
+            || self.sessions.session_of(fetch.session).is_some_and(|it| it.has_activated())
+        {
+            // A partition has changed during the read.
+            self.try_complete(id, false, replicas, cx);
         } else {
-            self.park(id, size_bytes, replicas, cx);
+            self.park(id, size_bytes, cx);
         }
     }
 
-    /// Parks a request that has read only `size_bytes`. If a partition changed during the read, retries instead.
-    fn park(&mut self, id: RequestId, size_bytes: u64, replicas: &Replicas, cx: &mut Context<'_>) {
+    /// Parks a request that has read only `size_bytes`, and whose lookups are current.
+    fn park(&mut self, id: RequestId, size_bytes: u64, cx: &mut Context<'_>) {
         let fetch = self.pending.get_mut(&id).expect("a request is pending until it is finished");
-        let has_activated = self.sessions.session_of(fetch.session).is_some_and(|session| session.has_activated());
-        if has_activated || fetch.is_stale(replicas, cx) {
-            self.try_complete(id, false, replicas, cx);
-            return;
-        }
-
         let missing_bytes = fetch.min_bytes.saturating_sub(size_bytes);
         self.parked.park(id, fetch.requester.fetch_isolation(), missing_bytes, fetch.slots.len());
 
@@ -246,10 +245,8 @@ impl Fetches {
 
     /// Credits newly readable bytes to the requests parked on a log, and wakes those that reach `min_bytes`.
     pub(crate) fn on_log_advanced(&mut self, log: LogId, advance: Advance, replicas: &Replicas, cx: &mut Context<'_>) {
-        if advance != Advance::default() {
-            for id in self.parked.on_log_advanced(log, advance) {
-                self.wake(id, replicas, cx);
-            }
+        for id in self.parked.on_log_advanced(log, advance) {
+            self.wake(id, replicas, cx);
         }
     }
 
@@ -358,7 +355,7 @@ impl Fetches {
             }
         }
 
-        let response = fetch.into_response(&mut self.sessions, View::of(replicas, cx), cx.now.mono);
-        cx.respond(id, ResponseBody::Fetch(response));
+        fetch.conclude(&mut self.sessions, View::of(replicas, cx), cx.now.mono);
+        cx.complete_with(id, move || Response::Body(Box::new(fetch.into_response().into())));
     }
 }

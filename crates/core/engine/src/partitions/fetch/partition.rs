@@ -7,7 +7,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
 use ottla_protocol::log::{LogId, LogRead, OffsetAndEpoch, ReadSlice};
 
-use crate::metadata::TopicRef;
+use crate::metadata::{LeaderHint, TopicRef};
 
 /// Identifies a topic: by id since version 13, by name before that.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,14 +59,36 @@ pub(super) struct Slot {
     /// node, or if the log is still being opened or truncated. While it waits, the error in `lookup` does not complete
     /// the request.
     pub(super) awaits: Option<LogId>,
+    /// Whether the request's latest read job includes the partition. Its reads are in the order of their slots.
+    pub(super) is_in_job: bool,
     pub(super) read: Option<ReadSlice>,
     /// The read from remote storage whose result the slot lacks. Boxed, because few slots have one.
     pub(super) remote_read: Option<Box<LogRead>>,
     /// What `lookup` held before a follower's read met damage.
-    pub(super) before_damage: Option<PartitionLookup>,
+    pub(super) before_damage: Option<Box<PartitionLookup>>,
+    /// The leader that the response names along with the error in `lookup`.
+    pub(super) leader: Option<Box<LeaderHint>>,
+    /// Whether the response omits the partition, because the requester's session has nothing new for it.
+    pub(super) is_omitted: bool,
 }
 
 impl Slot {
+    /// Returns a slot that has yet to be authorized and looked up.
+    pub(super) const fn new(request: PartitionRequest) -> Self {
+        Self {
+            request,
+            denial: None,
+            lookup: Err(ErrorCode::UnknownServerError),
+            awaits: None,
+            is_in_job: false,
+            read: None,
+            remote_read: None,
+            before_damage: None,
+            leader: None,
+            is_omitted: false,
+        }
+    }
+
     pub(super) fn read_bytes(&self) -> u64 {
         self.read.as_ref().map_or(0, |read| read.records.size_bytes() as u64)
     }

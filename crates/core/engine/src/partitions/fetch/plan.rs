@@ -42,8 +42,6 @@ impl<'a> View<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Reads {
     pub(super) jobs: Vec<LogRead>,
-    /// The index of the slot for each job.
-    pub(super) slots: Vec<usize>,
     /// Whether the replication throttle held back a read.
     pub(super) is_throttled: bool,
     /// Whether any slot has a remote read.
@@ -65,7 +63,8 @@ impl Fetch {
             is_over_rate && view.replicas.get(log).is_some_and(|it| it.throttles_follower(follower.node))
         };
 
-        for (index, slot) in self.slots.iter_mut().enumerate() {
+        for slot in &mut self.slots {
+            slot.is_in_job = false;
             slot.read = None;
             slot.remote_read = None;
             slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
@@ -94,7 +93,7 @@ impl Fetch {
             }
 
             reads.jobs.push(read);
-            reads.slots.push(index);
+            slot.is_in_job = true;
         }
 
         reads

@@ -2,10 +2,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
 
-use super::partition::{PartitionRequest, Slot};
+use super::partition::Slot;
 use super::readers::Reader;
 use super::requester::FetchRequester;
 use super::session_cache::SessionUse;
@@ -17,8 +16,6 @@ use crate::replica::Replicas;
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) ticket: Ticket,
-    /// The index of the slot for each partition of the job.
-    pub(super) slots: Vec<usize>,
     /// Whether to respond after this read even if it returns less than `min_bytes`.
     pub(super) is_final: bool,
 }
@@ -41,25 +38,9 @@ pub(super) struct Fetch {
 
 impl Fetch {
     /// Authorizes more partitions, and adds them to those that the request visits.
-    pub(super) fn add_partitions(&mut self, partitions: Vec<PartitionRequest>, cx: &mut Context<'_>) {
-        if partitions.is_empty() {
-            return;
-        }
-
-        let first = self.slots.len();
-        let lookup = Err(ErrorCode::UnknownServerError);
-        let slot = |request| Slot {
-            request,
-            denial: None,
-            lookup,
-            awaits: None,
-            read: None,
-            remote_read: None,
-            before_damage: None,
-        };
-
-        self.slots.extend(partitions.into_iter().map(slot));
-        self.requester.authorize(&mut self.slots[first..], cx);
+    pub(super) fn add_slots(&mut self, mut slots: Vec<Slot>, cx: &mut Context<'_>) {
+        self.requester.authorize(&mut slots, cx);
+        self.slots.append(&mut slots);
     }
 
     /// Makes the request stop waiting at `deadline` at the latest. Must not be called while the request's timer is set.

@@ -1,5 +1,6 @@
 //! Builds Fetch responses.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -14,7 +15,6 @@ use super::idle::idle_log;
 use super::partition::Redirect;
 use super::plan::View;
 use super::requester::FetchRequester;
-use super::session::Visit;
 use super::session_cache::SessionCache;
 use super::{Fetch, PartitionRequest, Slot, TopicKey};
 use crate::api::push_unique;
@@ -28,38 +28,53 @@ use crate::primitives::time::Mono;
 const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
 
 impl Fetch {
-    /// Builds the response. An incremental response omits the partitions that have not changed (KIP-227).
-    pub(super) fn into_response(self, sessions: &mut SessionCache, view: View<'_>, now: Mono) -> FetchResponse {
-        let Self { requester, session: used, slots, arrived, max_wait_ms, .. } = self;
-        let mut response = FetchResponse { session_id: used.id(), ..Default::default() };
-        let is_expired = arrived.plus_ms(max_wait_ms) <= now;
+    /// Does the part of responding that needs the broker's state: updates the session, and looks up the leaders to
+    /// name. An incremental response omits the partitions that have not changed (KIP-227).
+    pub(super) fn conclude(&mut self, sessions: &mut SessionCache, view: View<'_>, now: Mono) {
+        let is_expired = self.arrived.plus_ms(self.max_wait_ms) <= now;
 
-        let mut session = sessions.session_of(used);
-        let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
-        for slot in slots {
-            let mut data = partition_data(&slot, requester.isolation);
-            if requester.follower.is_some()
+        let mut session = sessions.session_of(self.session);
+        for slot in &mut self.slots {
+            if let Some(session) = &mut session {
+                let has_changed = session.record_result(slot);
+                let is_waiting = slot.awaits.is_some() && !is_expired;
+                slot.is_omitted = self.session.is_incremental() && (is_waiting || !has_changed);
+            }
+
+            if !slot.is_omitted
+                && let Err(code) = slot.lookup
+            {
+                slot.leader = leader_hint(code, &slot.request, &self.requester, view).map(Box::new);
+            }
+        }
+
+        sessions.finish(self.session, &self.slots, |requester, partition| idle_log(requester, partition, view));
+    }
+
+    /// Builds the response of a request that has [concluded](Self::conclude).
+    pub(super) fn into_response(mut self) -> FetchResponse {
+        let mut response = FetchResponse { session_id: self.session.id(), ..Default::default() };
+        for slot in self.slots.iter_mut().filter(|slot| !slot.is_omitted) {
+            let mut data = partition_data(slot, self.requester.isolation);
+            if self.requester.follower.is_some()
                 && let Some(omissions) = slot.read.as_ref().and_then(|read| read.omissions)
             {
                 omissions.write(&mut data.unknown_tagged_fields);
             }
 
-            if let Some(session) = &mut session {
-                visited.push((slot.request.key(), Visit::of(&slot)));
-                let has_changed = session.record_result(&slot.request, &data);
-                let is_waiting = slot.awaits.is_some() && !is_expired;
-                if used.is_incremental() && (is_waiting || !has_changed) {
-                    continue;
+            if let Some(hint) = slot.leader.take() {
+                let LeaderHint { leader_id, leader_epoch, endpoint } = *hint;
+                data.current_leader = LeaderIdAndEpoch { leader_id, leader_epoch, ..Default::default() };
+
+                if let Some((host, port, rack)) = endpoint {
+                    let endpoint = NodeEndpoint { node_id: leader_id, host, port, rack, ..Default::default() };
+                    push_unique(&mut response.node_endpoints, endpoint);
                 }
             }
 
-            if let Err(code) = slot.lookup {
-                data = with_leader(data, code, &slot.request, &requester, &mut response, view);
-            }
-            push(&mut response.responses, slot.request.topic, data);
+            push(&mut response.responses, &slot.request.topic, data);
         }
 
-        sessions.finish(used, visited, |requester, partition| idle_log(requester, partition, view));
         response
     }
 
@@ -143,41 +158,27 @@ fn aborted(read: &ReadSlice) -> Vec<AbortedTransaction> {
     read.aborted.iter().map(wire).collect()
 }
 
-/// Adds the current leader and its endpoint to a `NOT_LEADER_OR_FOLLOWER` or `FENCED_LEADER_EPOCH` error (KIP-951).
-fn with_leader(
-    mut data: PartitionData,
+/// Returns the current leader for a `NOT_LEADER_OR_FOLLOWER` or `FENCED_LEADER_EPOCH` error (KIP-951).
+fn leader_hint(
     code: ErrorCode,
     request: &PartitionRequest,
     requester: &FetchRequester,
-    response: &mut FetchResponse,
     View { image, config, .. }: View<'_>,
-) -> PartitionData {
+) -> Option<LeaderHint> {
     let is_redirect = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
     if !is_redirect || requester.version < FIRST_VERSION_WITH_ENDPOINTS {
-        return data;
+        return None;
     }
 
     // Followers get endpoints from the metadata, not from the response.
     let listener = if requester.follower.is_none() { &*requester.origin.listener } else { "" };
-    let hint = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition)
-        .ok()
-        .and_then(|log| LeaderHint::of(image, log, listener));
-    if let Some(hint) = hint.filter(|hint| !hint.contradicts(code, config.node_id)) {
-        data.current_leader =
-            LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
-
-        if let Some((host, port, rack)) = hint.endpoint {
-            let endpoint = NodeEndpoint { node_id: hint.leader_id, host, port, rack, ..Default::default() };
-            push_unique(&mut response.node_endpoints, endpoint);
-        }
-    }
-
-    data
+    let log = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition).ok()?;
+    LeaderHint::of(image, log, listener).filter(|hint| !hint.contradicts(code, config.node_id))
 }
 
 /// Appends a partition to the response. Consecutive partitions of one topic share a topic entry.
-fn push(topics: &mut Vec<FetchableTopicResponse>, key: TopicKey, data: PartitionData) {
-    let (name, id) = match &key {
+fn push(topics: &mut Vec<FetchableTopicResponse>, key: &TopicKey, data: PartitionData) {
+    let (name, id) = match key {
         TopicKey::Name(name) => (&**name, ottla_protocol::ids::Uuid::ZERO),
         TopicKey::Id(id) => ("", *id),
     };

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::fetch_response::PartitionData;
 
+use super::partition::Redirect;
 use super::requester::FetchRequester;
 use super::{PartitionKey, PartitionRequest, Slot};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
@@ -31,7 +31,7 @@ pub(super) struct CachedPartition {
 
 /// What a request found in one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Visit {
+enum Visit {
     /// The response has records.
     Served,
     /// There was nothing to read, so the partition may be idle.
@@ -41,7 +41,7 @@ pub(super) enum Visit {
 }
 
 impl Visit {
-    pub(super) fn of(slot: &Slot) -> Self {
+    fn of(slot: &Slot) -> Self {
         match &slot.lookup {
             Ok(_) if slot.read_bytes() > 0 => Self::Served,
             Ok(found) if found.from >= found.bound && slot.denial.is_none() => Self::CaughtUp,
@@ -95,14 +95,18 @@ impl Session {
     /// Adds a partition, or updates its fetch parameters. The partition becomes active.
     pub(super) fn upsert(&mut self, request: PartitionRequest, index: &mut IdleIndex) {
         let key = request.key();
-        self.activate(&key, index);
-
-        if let Some(cached) = self.partitions.get_mut(&key) {
-            cached.request = request;
-        } else {
-            self.next_rank += 1;
-            self.active.insert(self.next_rank, key.clone());
-            self.partitions.insert(key, CachedPartition { request, reported: None, rank: self.next_rank, idle: None });
+        match self.partitions.get_mut(&key) {
+            Some(cached) if cached.idle.is_none() => cached.request = request,
+            Some(_) => {
+                self.activate(&key, index);
+                self.upsert(request, index);
+            }
+            None => {
+                self.next_rank += 1;
+                self.active.insert(self.next_rank, key.clone());
+                self.partitions
+                    .insert(key, CachedPartition { request, reported: None, rank: self.next_rank, idle: None });
+            }
         }
     }
 
@@ -140,18 +144,18 @@ impl Session {
     }
 
     /// Returns the partitions for a new request to visit.
-    pub(super) fn list_active(&mut self) -> Vec<PartitionRequest> {
+    pub(super) fn list_active(&mut self) -> Vec<Slot> {
         self.activated = Vec::new();
         self.has_backlog = self.active.len() > MAX_PARTITIONS_PER_FETCH;
-        self.requests(self.active.values().take(MAX_PARTITIONS_PER_FETCH))
+        self.slots(self.active.values(), self.active.len().min(MAX_PARTITIONS_PER_FETCH))
     }
 
     /// Returns the additional partitions for the latest request to visit, given that it has `count` partitions already.
-    pub(super) fn list_activated(&mut self, count: usize) -> Vec<PartitionRequest> {
+    pub(super) fn list_activated(&mut self, count: usize) -> Vec<Slot> {
         let activated = core::mem::take(&mut self.activated);
         let capacity = MAX_PARTITIONS_PER_FETCH.saturating_sub(count);
         self.has_backlog |= activated.len() > capacity;
-        self.requests(activated.iter().take(capacity))
+        self.slots(activated.iter(), activated.len().min(capacity))
     }
 
     pub(super) fn has_activated(&self) -> bool {
@@ -159,16 +163,15 @@ impl Session {
     }
 
     /// Records the result for one partition. Returns whether an incremental response must include it.
-    pub(super) fn record_result(&mut self, request: &PartitionRequest, data: &PartitionData) -> bool {
-        let Some(cached) = self.partitions.get_mut(&request.key()) else { return true };
+    pub(super) fn record_result(&mut self, slot: &Slot) -> bool {
+        let Some(cached) = self.partitions.get_mut(&slot.request.key()) else { return true };
 
         // Offsets that come with an error or a diverging epoch do not count as reported, because the client ignores
         // them.
-        let has_offsets = data.error_code == 0 && data.diverging_epoch.end_offset < 0;
-        let reported = has_offsets.then_some((data.high_watermark, data.log_start_offset));
+        let found = slot.lookup.as_ref().ok().filter(|found| !matches!(found.redirect, Some(Redirect::Diverging(_))));
+        let reported = found.map(|found| (found.high_watermark.get(), found.log_start_offset.get()));
         let has_new_offsets = core::mem::replace(&mut cached.reported, reported) != reported;
-        let has_records = data.records.as_ref().is_some_and(|records| records.size_bytes() > 0);
-        !has_offsets || has_new_offsets || has_records || data.preferred_read_replica >= 0
+        has_new_offsets || slot.read_bytes() > 0 || found.is_none_or(|found| found.redirect.is_some())
     }
 
     /// Ends the latest request. The partitions for which `idle_log` returns a log become idle.
@@ -177,12 +180,15 @@ impl Session {
     /// If there is a backlog, all visited partitions move behind the unvisited ones.
     pub(super) fn finish(
         &mut self,
-        mut visited: Vec<(PartitionKey, Visit)>,
+        visited: &[Slot],
         idle_log: impl Fn(&FetchRequester, &CachedPartition) -> Option<LogId>,
         index: &mut IdleIndex,
     ) {
-        visited.sort_by_key(|(_, visit)| *visit == Visit::Served);
-        for (key, visit) in visited {
+        let is_served = |slot: &&Slot| Visit::of(slot) == Visit::Served;
+        for slot in visited.iter().filter(|slot| !is_served(slot)).chain(visited.iter().filter(is_served)) {
+            let key = slot.request.key();
+            let visit = Visit::of(slot);
+
             // A full request may list a partition twice.
             let Some(cached) = self.partitions.get_mut(&key).filter(|cached| cached.idle.is_none()) else { continue };
             let is_last = cached.rank == self.next_rank;
@@ -203,7 +209,12 @@ impl Session {
         }
     }
 
-    fn requests<'a>(&self, keys: impl Iterator<Item = &'a PartitionKey>) -> Vec<PartitionRequest> {
-        keys.filter_map(|key| self.partitions.get(key)).map(|cached| cached.request.clone()).collect()
+    /// Returns a slot for each of the first `count` keys whose partition is in the session.
+    fn slots<'a>(&self, keys: impl Iterator<Item = &'a PartitionKey>, count: usize) -> Vec<Slot> {
+        let mut slots = Vec::with_capacity(count);
+        for cached in keys.take(count).filter_map(|key| self.partitions.get(key)) {
+            slots.push(Slot::new(cached.request.clone()));
+        }
+        slots
     }
 }

@@ -16,12 +16,11 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
-use ottla_protocol::messages::fetch_request::FetchTopic;
 
 use super::followers::Follower;
 use super::requester::FetchRequester;
-use super::session::{CachedPartition, IdleIndex, Session, Visit};
-use super::{PartitionKey, PartitionRequest, TopicKey};
+use super::session::{CachedPartition, IdleIndex, Session};
+use super::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::interface::input::RequestId;
 use crate::metadata::names::MAX_NAME_BYTES;
@@ -95,13 +94,12 @@ impl SessionCache {
     pub(super) fn resolve(
         &mut self,
         request: RequestId,
-        mut body: FetchRequest,
+        body: FetchRequest,
         requester: &FetchRequester,
         now: Mono,
-    ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
-        let partitions = flatten_partitions(core::mem::take(&mut body.topics), requester);
+    ) -> Result<(SessionUse, Vec<Slot>), ErrorCode> {
         if !matches!(body.session_epoch, -1 | 0) {
-            return self.continue_session(request, &body, partitions, requester, now);
+            return self.continue_session(request, &body, requester, now);
         }
 
         self.remove(body.session_id);
@@ -111,10 +109,12 @@ impl SessionCache {
             self.remove_earlier_incarnations(follower);
         }
 
-        let is_cacheable =
-            (1..=MAX_PARTITIONS_PER_FETCH).contains(&partitions.len()) && !has_overlong_name(&partitions);
-        if body.session_epoch == -1 || !is_cacheable || !self.evict_for(None, partitions.len(), requester, now) {
-            return Ok((SessionUse::None, partitions));
+        let mut slots = Vec::with_capacity(partition_count(&body));
+        for_each_partition(&body, requester, |partition| slots.push(Slot::new(partition)));
+
+        let is_cacheable = (1..=MAX_PARTITIONS_PER_FETCH).contains(&slots.len()) && !has_overlong_name(&body);
+        if body.session_epoch == -1 || !is_cacheable || !self.evict_for(None, slots.len(), requester, now) {
+            return Ok((SessionUse::None, slots));
         }
 
         let id = loop {
@@ -125,20 +125,19 @@ impl SessionCache {
         };
 
         let mut session = Session::new(id, requester.clone(), request, now);
-        partitions.iter().for_each(|partition| session.upsert(partition.clone(), &mut self.idle));
+        slots.iter().for_each(|slot| session.upsert(slot.request.clone(), &mut self.idle));
         self.partition_count += session.partitions.len();
         self.sessions.insert(id, session);
-        Ok((SessionUse::Created(id, request), partitions))
+        Ok((SessionUse::Created(id, request), slots))
     }
 
     fn continue_session(
         &mut self,
         request: RequestId,
         body: &FetchRequest,
-        partitions: Vec<PartitionRequest>,
         requester: &FetchRequester,
         now: Mono,
-    ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
+    ) -> Result<(SessionUse, Vec<Slot>), ErrorCode> {
         let id = body.session_id;
         let session = self.sessions.get(&id).ok_or(ErrorCode::FetchSessionIdNotFound)?;
         if uses_ids(&session.requester) != uses_ids(requester) {
@@ -148,7 +147,7 @@ impl SessionCache {
         if session.next_epoch != body.session_epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        if has_overlong_name(&partitions) || !self.evict_for(Some(id), partitions.len(), requester, now) {
+        if has_overlong_name(body) || !self.evict_for(Some(id), partition_count(body), requester, now) {
             self.remove(id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
@@ -161,7 +160,7 @@ impl SessionCache {
         }
 
         self.partition_count -= session.partitions.len();
-        partitions.into_iter().for_each(|partition| session.upsert(partition, &mut self.idle));
+        for_each_partition(body, requester, |partition| session.upsert(partition, &mut self.idle));
 
         for topic in &body.forgotten_topics_data {
             let key = topic_key(&topic.topic, topic.topic_id, requester);
@@ -247,7 +246,7 @@ impl SessionCache {
     pub(super) fn finish(
         &mut self,
         used: SessionUse,
-        visited: Vec<(PartitionKey, Visit)>,
+        visited: &[Slot],
         idle_log: impl Fn(&FetchRequester, &CachedPartition) -> Option<LogId>,
     ) {
         if let Some(session) = current(&mut self.sessions, used) {
@@ -314,8 +313,8 @@ fn current(sessions: &mut OrdMap<i32, Session>, used: SessionUse) -> Option<&mut
 
 /// Returns whether any topic name is too long to be valid. Such names must not be cached, because the cache counts the
 /// same size for every partition.
-fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
-    requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
+fn has_overlong_name(body: &FetchRequest) -> bool {
+    body.topics.iter().any(|topic| topic.topic.len() > MAX_NAME_BYTES && !topic.partitions.is_empty())
 }
 
 const fn uses_ids(requester: &FetchRequester) -> bool {
@@ -326,12 +325,15 @@ fn topic_key(name: &str, id: TopicId, requester: &FetchRequester) -> TopicKey {
     if uses_ids(requester) { TopicKey::Id(id) } else { TopicKey::Name(Arc::from(name)) }
 }
 
-fn flatten_partitions(topics: Vec<FetchTopic>, requester: &FetchRequester) -> Vec<PartitionRequest> {
-    let mut requests = Vec::with_capacity(topics.iter().map(|topic| topic.partitions.len()).sum());
-    for topic in topics {
+fn partition_count(body: &FetchRequest) -> usize {
+    body.topics.iter().map(|topic| topic.partitions.len()).sum()
+}
+
+fn for_each_partition(body: &FetchRequest, requester: &FetchRequester, mut visit: impl FnMut(PartitionRequest)) {
+    for topic in &body.topics {
         let key = topic_key(&topic.topic, topic.topic_id, requester);
-        for partition in topic.partitions {
-            requests.push(PartitionRequest {
+        for partition in &topic.partitions {
+            visit(PartitionRequest {
                 topic: key.clone(),
                 partition: partition.partition,
                 fetch_offset: partition.fetch_offset,
@@ -342,6 +344,4 @@ fn flatten_partitions(topics: Vec<FetchTopic>, requester: &FetchRequester) -> Ve
             });
         }
     }
-
-    requests
 }

@@ -19,7 +19,7 @@ impl Fetches {
         let mut reads = Vec::new();
         for fetch in self.pending.values() {
             let Some(read) = &fetch.read else { continue };
-            let found = read.slots.iter().filter_map(|index| fetch.slots[*index].lookup.as_ref().ok());
+            let found = fetch.slots.iter().filter(|slot| slot.is_in_job).filter_map(|slot| slot.lookup.as_ref().ok());
             let logs = found.map(|found| found.log).collect();
             let follower = fetch.requester.follower.map(|it| it.node);
             let job = if follower.is_some() { PendingJob::FollowerRead } else { PendingJob::ConsumerRead };
@@ -34,10 +34,10 @@ impl Fetches {
     pub(crate) fn abandon_read(&mut self, ticket: Ticket, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let read = fetch.read.take().expect("a request has one read in flight per ticket");
-        for index in read.slots {
-            fetch.slots[index].lookup = Err(ErrorCode::NotLeaderOrFollower);
-            fetch.slots[index].read = None;
+        fetch.read.take().expect("a request has one read in flight per ticket");
+        for slot in fetch.slots.iter_mut().filter(|slot| slot.is_in_job) {
+            slot.lookup = Err(ErrorCode::NotLeaderOrFollower);
+            slot.read = None;
         }
 
         self.finish(id, replicas, cx);

@@ -5,17 +5,17 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, PartitionId, TopicId};
-use ottla_protocol::log::LogId;
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
+use ottla_protocol::log::{LogId, OffsetAndEpoch, ReadSlice};
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use ottla_protocol::messages::fetch_response::{EpochEndOffset, PartitionData};
 use ottla_protocol::records::Records;
 use proptest::prelude::*;
 
 use super::followers::Follower;
-use super::session::{CachedPartition, Visit};
-use super::{FetchRequester, PartitionRequest, SessionCache, SessionUse};
+use super::partition::{PartitionLookup, Redirect};
+use super::session::CachedPartition;
+use super::{FetchRequester, SessionCache, SessionUse, Slot};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::interface::event::Isolation;
 use crate::interface::input::{ConnectionId, Origin, RequestId};
@@ -62,36 +62,46 @@ fn request(session_id: i32, session_epoch: i32, partitions: &[i32]) -> FetchRequ
     FetchRequest { session_id, session_epoch, topics, ..Default::default() }
 }
 
-fn data(has_records: bool) -> PartitionData {
-    let records = Some(Records::Memory(Bytes::from_static(if has_records { b"batch" } else { b"" })));
-    PartitionData { high_watermark: 5, log_start_offset: 0, records, ..Default::default() }
+/// Gives a slot the result of a lookup, and of a read if it `has_records`.
+fn serve(slot: &mut Slot, has_records: bool) {
+    let end = Offset::new(5);
+    slot.lookup = Ok(PartitionLookup {
+        log: log(slot.request.partition),
+        from: end,
+        bound: end,
+        high_watermark: end,
+        last_stable_offset: end,
+        log_start_offset: Offset::ZERO,
+        redirect: None,
+    });
+    slot.read = has_records.then(|| ReadSlice::new(Records::Memory(Bytes::from_static(b"batch")), end, None));
 }
 
 /// Runs one fetch in which the `with_records` partitions return records, and no partition becomes idle. Returns the
 /// session, the visited partitions in serving order, and the partitions that have changed.
 fn round(cache: &mut SessionCache, request: FetchRequest, with_records: &[i32]) -> (SessionUse, Vec<i32>, Vec<i32>) {
-    round_with(cache, request, |partition| data(with_records.contains(&partition)), |_| false)
+    round_with(cache, request, |slot| serve(slot, with_records.contains(&slot.request.partition)), |_| false)
 }
 
 fn round_with(
     cache: &mut SessionCache,
     request: FetchRequest,
-    result: impl Fn(i32) -> PartitionData,
+    set_result: impl Fn(&mut Slot),
     is_idle: impl Fn(i32) -> bool,
 ) -> (SessionUse, Vec<i32>, Vec<i32>) {
-    let (used, requests) = cache.resolve(REQUEST, request, &consumer(), NOW).unwrap();
-    let mut has_changed =
-        |it: &&PartitionRequest| cache.session_of(used).unwrap().record_result(it, &result(it.partition));
-    let changed = requests.iter().filter(&mut has_changed).map(|request| request.partition).collect();
-    let visit = |partition| if result(partition) == data(true) { Visit::Served } else { Visit::CaughtUp };
+    let (used, mut slots) = cache.resolve(REQUEST, request, &consumer(), NOW).unwrap();
+    slots.iter_mut().for_each(set_result);
+
+    let changed = slots.iter().filter(|slot| cache.session_of(used).unwrap().record_result(slot));
+    let changed = changed.map(|slot| slot.request.partition).collect();
     let idle_log = |_: &_, it: &CachedPartition| is_idle(it.request.partition).then(|| log(it.request.partition));
-    cache.finish(used, requests.iter().map(|it| (it.key(), visit(it.partition))).collect(), idle_log);
-    (used, requests.iter().map(|request| request.partition).collect(), changed)
+    cache.finish(used, &slots, idle_log);
+    (used, slots.iter().map(|slot| slot.request.partition).collect(), changed)
 }
 
 /// Runs one fetch after which all visited partitions are idle. Returns the session id and the visited partitions.
 fn idle_round(cache: &mut SessionCache, request: FetchRequest) -> (i32, Vec<i32>) {
-    let (used, visited, _) = round_with(cache, request, |_| data(false), |_| true);
+    let (used, visited, _) = round_with(cache, request, |slot| serve(slot, false), |_| true);
     (used.id(), visited)
 }
 
@@ -137,9 +147,9 @@ fn active_partitions_take_turns_if_they_do_not_fit_in_one_request() {
     let mut cache = SessionCache::new(10, u64::MAX, 1);
     let limit = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap();
     let mut round = |request| {
-        let (used, requests) = cache.resolve(REQUEST, request, &follower(), NOW).unwrap();
-        cache.finish(used, requests.iter().map(|it| (it.key(), Visit::Unserved)).collect(), |_, _| None);
-        (used.id(), requests.iter().map(|it| it.partition).collect::<Vec<_>>())
+        let (used, slots) = cache.resolve(REQUEST, request, &follower(), NOW).unwrap();
+        cache.finish(used, &slots, |_, _| None);
+        (used.id(), slots.iter().map(|it| it.request.partition).collect::<Vec<_>>())
     };
     let (id, _) = round(request(0, 0, &Vec::from_iter(0..limit)));
     assert!(round(request(id, 1, &[limit, limit + 1])).1.into_iter().eq(0..limit));
@@ -180,7 +190,7 @@ fn partitions_that_returned_records_move_to_the_end() {
 fn partition_is_included_again_after_an_error() {
     let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
-    let failed = |_| PartitionData { error_code: 6, high_watermark: -1, ..data(false) };
+    let failed = |slot: &mut Slot| slot.lookup = Err(ErrorCode::NotLeaderOrFollower);
     assert_eq!(round_with(&mut cache, request(session.id(), 1, &[]), failed, |_| false).2, [0]);
     let (_, _, included) = round(&mut cache, request(session.id(), 2, &[]), &[]);
     assert_eq!(included, [0]);
@@ -193,8 +203,11 @@ fn partition_is_included_again_after_an_error() {
 fn high_watermark_is_resent_after_diverging_epoch() {
     let mut cache = SessionCache::new(10, u64::MAX, 1);
     let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
-    let diverging_epoch = EpochEndOffset { epoch: 1, end_offset: 3, ..Default::default() };
-    let diverging = |_| PartitionData { diverging_epoch: diverging_epoch.clone(), ..data(false) };
+    let diverging_epoch = OffsetAndEpoch { leader_epoch: LeaderEpoch::new(1), end_offset: Offset::new(3) };
+    let diverging = |slot: &mut Slot| {
+        serve(slot, false);
+        slot.lookup.as_mut().unwrap().redirect = Some(Redirect::Diverging(diverging_epoch));
+    };
     assert_eq!(round_with(&mut cache, request(session.id(), 1, &[]), diverging, |_| false).2, [0]);
     let (_, _, included) = round(&mut cache, request(session.id(), 2, &[]), &[]);
     assert_eq!(included, [0]);
