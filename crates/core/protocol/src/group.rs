@@ -131,7 +131,7 @@ macro_rules! records {
             /// A field cannot be represented in the value's version.
             pub fn to_key_value(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
                 match self {
-                    $(Self::$name(key, value) => Ok((encode(key, $kind, 0)?, value.as_ref().map(encode_value).transpose()?)),)*
+                    $(Self::$name(key, value) => encode($kind, key, value.as_ref().map(|it| (it.version(), it))),)*
                 }
             }
 
@@ -219,17 +219,24 @@ pub fn java_hash(text: &str) -> i32 {
     text.encode_utf16().fold(0, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)))
 }
 
-/// Encodes `prefix`, followed by `message`. `prefix` is the record type for a key, or the version for a value.
-pub(crate) fn encode<M: Message>(message: &M, prefix: i16, version: i16) -> Result<Bytes, EncodeError> {
-    // Coordinators encode under the core lock. This fits the key or the value of most offset commits.
-    let mut w = Writer::with_capacity(96);
-    w.i16(prefix);
-    message.encode(&mut w, version)?;
-    Ok(w.into_bytes())
-}
+/// Encodes the key of a record of type `kind`, and its value at the given version. The two share one buffer.
+pub(crate) fn encode(
+    kind: i16,
+    key: &impl Message,
+    value: Option<(i16, &impl Message)>,
+) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+    // Coordinators encode under the core lock. This fits most offset commits.
+    let mut w = Writer::with_capacity(192);
+    w.i16(kind);
+    key.encode(&mut w, 0)?;
+    let key_bytes = w.size_bytes();
 
-fn encode_value<M: WriteVersion>(value: &M) -> Result<Bytes, EncodeError> {
-    encode(value, value.version(), value.version())
+    let Some((version, value)) = value else { return Ok((w.into_bytes(), None)) };
+    w.i16(version);
+    value.encode(&mut w, version)?;
+
+    let mut value = w.into_bytes();
+    Ok((value.split_to(key_bytes), Some(value)))
 }
 
 pub(crate) fn decode_value<M: Message>(value: Bytes) -> Result<M, DecodeError> {

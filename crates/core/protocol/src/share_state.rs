@@ -27,14 +27,10 @@ impl ShareStateRecord {
     /// # Errors
     /// The group id is too long.
     pub fn to_key_value(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
-        Ok(match self {
-            Self::Snapshot(key, value) => {
-                (encode(key, SNAPSHOT, 0)?, value.as_ref().map(|it| encode(it, 0, 0)).transpose()?)
-            }
-            Self::Update(key, value) => {
-                (encode(key, UPDATE, 0)?, value.as_ref().map(|it| encode(it, 0, 0)).transpose()?)
-            }
-        })
+        match self {
+            Self::Snapshot(key, value) => encode(SNAPSHOT, key, value.as_ref().map(|value| (0, value))),
+            Self::Update(key, value) => encode(UPDATE, key, value.as_ref().map(|value| (0, value))),
+        }
     }
 
     /// Decodes a record. Returns `None` for an unknown record type, which callers should skip.

@@ -91,7 +91,7 @@ pub fn encode_record(
     version: i16,
 ) -> Result<(Bytes, Option<Bytes>), EncodeError> {
     let key = TransactionLogKey { transactional_id: transactional_id.into(), ..Default::default() };
-    Ok((encode(&key, KEY_TYPE, 0)?, value.map(|value| encode(value, version, version)).transpose()?))
+    encode(KEY_TYPE, &key, value.map(|value| (version, value)))
 }
 
 /// Decodes a record into its transactional id and value. Returns `None` for an unknown record type, which callers

@@ -122,6 +122,11 @@ impl Budget {
         }
     }
 
+    /// Returns whether the budget has nothing to forget once the usage is low. Growth of 0 bytes then has no effect.
+    pub(crate) const fn is_idle(&self) -> bool {
+        self.clients.is_empty() && !self.is_exhausted
+    }
+
     /// Returns whether growth has been rejected since the usage was last low.
     pub(crate) const fn is_exhausted(&self) -> bool {
         self.is_exhausted

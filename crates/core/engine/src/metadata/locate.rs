@@ -58,6 +58,12 @@ impl Topic {
         self.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         Ok(LogId { topic_id: self.id, partition })
     }
+
+    /// Returns the partition of this coordinator topic that stores `key`.
+    pub(crate) fn coordinator_log(&self, key: &str) -> Option<LogId> {
+        let partitions = i32::try_from(self.partitions.len()).ok()?;
+        Some(LogId { topic_id: self.id, partition: coordinator_partition(key, partitions) })
+    }
 }
 
 /// Returns the log id of a partition that exists for clients, whether or not this node hosts it.
@@ -77,7 +83,5 @@ pub(crate) fn locate_for(
 
 /// Returns the partition of a coordinator's topic that stores `key`, or `None` if that topic does not exist yet.
 pub(crate) fn coordinator_log(image: &Image, topic: &str, key: &str) -> Option<LogId> {
-    let topic = image.topics.by_name(topic)?;
-    let partitions = i32::try_from(topic.partitions.len()).ok()?;
-    Some(LogId { topic_id: topic.id, partition: coordinator_partition(key, partitions) })
+    image.topics.by_name(topic)?.coordinator_log(key)
 }

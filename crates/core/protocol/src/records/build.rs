@@ -216,7 +216,22 @@ impl BatchBuilder {
     /// # Panics
     /// See [`Self::push_at`].
     #[must_use]
-    pub fn build(mut self) -> Bytes {
+    pub fn build(self) -> Bytes {
+        self.finish().0
+    }
+
+    /// Like [`Self::build`], but also returns the batch's summary.
+    ///
+    /// # Panics
+    /// See [`Self::push_at`].
+    #[must_use]
+    pub fn build_checked(self) -> CheckedBatch {
+        let (bytes, header) = self.finish();
+        CheckedBatch { bytes, summary: header.to_summary().expect("a batch that was just built is valid") }
+    }
+
+    /// Returns the batch, and its header without the checksum.
+    fn finish(mut self) -> (Bytes, BatchHeader) {
         self.buffer.resize(self.size_bytes(), 0);
         let mut batch = self.buffer;
         if self.codec != Compression::None {
@@ -246,7 +261,7 @@ impl BatchBuilder {
         }
 
         write_crc(&mut batch);
-        batch.into()
+        (batch.into(), header)
     }
 }
 

@@ -13,7 +13,7 @@ use super::pacer::Pacer;
 use super::writes::WriteQueue;
 use super::{Shard, ShardHandle};
 use crate::context::Context;
-use crate::metadata::{Image, coordinator_log};
+use crate::metadata::Image;
 use crate::primitives::deadlines::Deadlines;
 use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas};
@@ -34,6 +34,8 @@ pub(super) struct Slot<S: Shard> {
     pub(super) state: S,
     pub(super) writes: WriteQueue<S>,
     timers: Deadlines<S::Timer>,
+    /// The shard's entry in [`Runtime::deadlines`].
+    wakes_at: Option<Mono>,
     epoch: LeaderEpoch,
 }
 
@@ -48,7 +50,7 @@ pub(crate) struct Runtime<S: Shard> {
     pub(super) unflushed: OrdSet<LogId>,
     /// The number of the latest batch. Numbers are not reused, since an append can outlive its shard.
     pub(super) last_batch: u64,
-    /// The earliest timer or write timeout of each shard.
+    /// For each shard, a time at or before its earliest timer or write timeout.
     deadlines: Deadlines<LogId>,
     pub(super) pacer: Pacer<S>,
     pub(super) is_stopping: bool,
@@ -74,8 +76,20 @@ impl<S: Shard> Runtime<S> {
     ///
     /// If that shard is not active on this node, returns the error code to send to the client.
     pub(crate) fn find(&self, key: &str, image: &Image) -> Result<(LogId, &S), ErrorCode> {
-        let log = coordinator_log(image, S::TOPIC, key).ok_or(ErrorCode::NotCoordinator)?;
+        let log = self.log_of(key, image)?;
         Ok((log, self.active_shard(log)?))
+    }
+
+    /// Returns the log of the shard that owns `key`, wherever that shard is.
+    ///
+    /// # Errors
+    ///
+    /// NOT_COORDINATOR if the coordinator's topic does not exist yet.
+    pub(crate) fn log_of(&self, key: &str, image: &Image) -> Result<LogId, ErrorCode> {
+        // Any shard knows the topic's id, which is cheaper to look up than its name.
+        let by_id = self.slots.first_key_value().and_then(|(log, _)| image.topics.by_id(log.topic_id));
+        let topic = by_id.or_else(|| image.topics.by_name(S::TOPIC));
+        topic.and_then(|topic| topic.coordinator_log(key)).ok_or(ErrorCode::NotCoordinator)
     }
 
     fn active_shard(&self, log: LogId) -> Result<&S, ErrorCode> {
@@ -124,7 +138,7 @@ impl<S: Shard> Runtime<S> {
         cx: &mut Context<'_>,
         operation: impl FnOnce(&mut ShardHandle<'_, S>, &mut Context<'_>) -> Result<T, ErrorCode>,
     ) -> Result<T, ErrorCode> {
-        let log = coordinator_log(cx.image, S::TOPIC, key).ok_or(ErrorCode::NotCoordinator)?;
+        let log = self.log_of(key, cx.image)?;
         self.execute_on(log, cx, operation)?
     }
 
@@ -150,7 +164,7 @@ impl<S: Shard> Runtime<S> {
         cx: &mut Context<'_>,
         action: impl FnOnce(&mut ShardHandle<'_, S>, &mut Context<'_>) -> T,
     ) -> Option<T> {
-        let Slot { state, writes, timers, epoch, .. } = self.slots.get_mut(&log)?;
+        let Slot { state, writes, timers, wakes_at, epoch, .. } = self.slots.get_mut(&log)?;
         let Self { shared, pacer, .. } = self;
         let result = action(&mut ShardHandle { state, shared, timers, writes, pacer, log, epoch: *epoch }, cx);
         if writes.needs_flush() {
@@ -158,9 +172,11 @@ impl<S: Shard> Runtime<S> {
         }
 
         let timeout = writes.oldest_waiter_since().map(|since| since.plus_ms(S::write_options(cx.config).timeout_ms));
-        match Mono::earliest(timers.next(), timeout) {
-            Some(at) => self.deadlines.set(log, at),
-            None => self.deadlines.cancel(&log),
+        if let Some(at) = Mono::earliest(timers.next(), timeout)
+            && wakes_at.is_none_or(|scheduled| at < scheduled)
+        {
+            *wakes_at = Some(at);
+            self.deadlines.set(log, at);
         }
 
         Some(result)
@@ -180,6 +196,10 @@ impl<S: Shard> Runtime<S> {
         }
 
         while let Some(log) = self.deadlines.pop_due(cx.now.mono) {
+            if let Some(slot) = self.slots.get_mut(&log) {
+                slot.wakes_at = None;
+            }
+
             self.visit(log, cx, |shard, cx| {
                 while let Some(timer) = shard.timers.pop_due(cx.now.mono) {
                     S::on_timer(shard, timer, cx);
@@ -226,6 +246,7 @@ impl<S: Shard> Runtime<S> {
             state: S::default(),
             writes: WriteQueue::default(),
             timers: Deadlines::default(),
+            wakes_at: None,
             epoch: replica.leader_epoch(),
         };
 

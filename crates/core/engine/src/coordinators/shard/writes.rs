@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerIdAndEpoch, Timestamp};
-use ottla_protocol::records::{BatchBuilder, CheckedBatch, Compression, NewRecord, ProducerBatch};
+use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch};
 
 use super::{LogEntry, Record, Shard, ShardHandle};
 use crate::context::Context;
@@ -256,9 +256,8 @@ impl<S: Shard> WriteQueue<S> {
             }
         }
 
-        (batch.record_count() > 0).then(|| {
-            Next::Append(Append { batch: CheckedBatch::from_built(batch.build()), check, expected_offset: None })
-        })
+        (batch.record_count() > 0)
+            .then(|| Next::Append(Append { batch: batch.build_checked(), check, expected_offset: None }))
     }
 }
 

@@ -6,20 +6,20 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
-    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse, OffsetCommitResponse, OffsetDeleteResponse,
-    ResponseBody,
+    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse, OffsetDeleteResponse, ResponseBody,
 };
 
 use crate::coordinators::group::classic::WriteToken;
+use crate::coordinators::group::offsets::PendingResponse;
 use crate::interface::input::RequestId;
 use crate::replica::MarkerSlot;
 
 /// The request or group that is waiting for the result of a write.
 #[derive(Debug)]
 pub(crate) enum Completion {
-    OffsetCommit(RequestId, OffsetCommitResponse),
+    OffsetCommit(RequestId, PendingResponse),
     /// A TxnOffsetCommit request with its version, and the response in the form of OffsetCommit.
-    TxnOffsetCommit(RequestId, i16, Box<OffsetCommitResponse>),
+    TxnOffsetCommit(RequestId, i16, Box<PendingResponse>),
     Marker(MarkerSlot),
     OffsetDelete(RequestId, Box<OffsetDeleteResponse>),
     /// One group of a DeleteGroups request. The fields are the request id, the group's index in the request, and the

@@ -9,7 +9,7 @@
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::memory::Usage;
+use ottla_protocol::memory::{StateKind, Usage};
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{JoinGroupRequest, SyncGroupRequest};
 
@@ -166,18 +166,24 @@ impl Groups<'_> {
         }
     }
 
-    /// Admits the memory that the records of an offset commit add to the group `id`.
+    /// Admits the memory that the records of an offset commit add to the group `id`, which has `offsets`.
     pub(super) fn admit_offsets(
         &self,
         id: &str,
+        offsets: Option<&Offsets>,
         records: &[GroupRecord],
         request: &Request,
         cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let growth = match self.state.groups.get(id) {
-            Some(group) if !group.offsets.is_empty() => Growth::Existing(group.offsets.growth_bytes(records) as u64),
+        let growth = match offsets {
+            Some(offsets) if !offsets.is_empty() => Growth::Existing(offsets.growth_bytes(records) as u64),
             Some(_) | None => Growth::New((empty_group_bytes(id) + Offsets::default().growth_bytes(records)) as u64),
         };
+
+        // Most commits only replace offsets.
+        if growth == Growth::Existing(0) && cx.budgets.get_mut(StateKind::Offsets).is_idle() {
+            return Ok(());
+        }
 
         let memory = &self.shared.offset_memory;
         let growth = growth.map(|bytes| memory.with_reserve(bytes));

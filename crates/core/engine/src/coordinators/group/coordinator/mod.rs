@@ -150,7 +150,7 @@ impl GroupCoordinator {
             GroupBody::Heartbeat(body) => self.heartbeat(request, &body, cx),
             GroupBody::LeaveGroup(body) => self.serve(request, &body, &body.group_id, classic::leave, cx),
             GroupBody::ConsumerGroupHeartbeat(body) => self.consumer_heartbeat(request, &body, cx),
-            GroupBody::OffsetCommit(body) => self.commit_offsets(request, &body, cx),
+            GroupBody::OffsetCommit(body) => self.commit_offsets(request, body, cx),
             GroupBody::TxnOffsetCommit(body) => {
                 self.commit_transactional_offsets(request, body, replicas, verifier, cx)
             }

@@ -19,7 +19,7 @@ use super::reads::Visibility;
 use super::{GroupCoordinator, Groups};
 use crate::api::to_batched_group;
 use crate::context::Context;
-use crate::coordinators::group::offsets::{self, Admission, Offsets};
+use crate::coordinators::group::offsets::{self, Admission, Offsets, PendingResponse};
 use crate::coordinators::group::share::Share;
 use crate::interface::event::Cause;
 use crate::interface::input::Request;
@@ -29,10 +29,13 @@ use crate::metadata::{TopicRef, Viewer, locate};
 const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
 
 impl GroupCoordinator {
-    pub(super) fn commit_offsets(&mut self, request: &Request, body: &OffsetCommitRequest, cx: &mut Context<'_>) {
+    pub(super) fn commit_offsets(&mut self, request: &Request, mut body: OffsetCommitRequest, cx: &mut Context<'_>) {
         // Bypass `serve`, because OffsetCommit accepts an empty group id.
-        if let Err(code) = self.execute(&body.group_id, cx, |groups, cx| groups.commit_offsets(request, body, cx)) {
-            self.reject(request, body, &body.group_id, code, cx);
+        let result = self
+            .log_of(&body.group_id, cx.image)
+            .and_then(|log| self.execute_on(log, cx, |groups, cx| groups.commit_offsets(request, &mut body, cx))?);
+        if let Err(code) = result {
+            self.reject(request, &body, &body.group_id, code, cx);
         }
     }
 
@@ -84,10 +87,11 @@ impl GroupCoordinator {
 }
 
 impl Groups<'_> {
+    /// Takes the topics out of `body`, unless the whole request fails.
     fn commit_offsets(
         &mut self,
         request: &Request,
-        body: &OffsetCommitRequest,
+        body: &mut OffsetCommitRequest,
         cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
         let viewer = Viewer::of(request);
@@ -97,14 +101,17 @@ impl Groups<'_> {
         }
 
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
-        let Admission { response, mut records } =
+        let Admission { mut records, rejections } =
             offsets::admit(body, request.version, viewer, cx.image, max_metadata, cx.now.wall);
-        if records.is_empty() {
-            cx.respond(request.id, response.into());
-        } else {
+        if !records.is_empty() {
             self.check_losses(body, &records, Cause::Request(request.id), cx)?;
-            self.add_uncommitted_topics(Committer::Consumer(&request.origin), &body.group_id, &mut records);
-            self.admit_offsets(&body.group_id, &records, request, cx)?;
+            self.prepare_offsets(Committer::Consumer(&request.origin), &body.group_id, &mut records, request, cx)?;
+        }
+
+        let response = PendingResponse { topics: core::mem::take(&mut body.topics), rejections };
+        if records.is_empty() {
+            cx.respond(request.id, response.build(Ok(())).into());
+        } else {
             let completion = Completion::OffsetCommit(request.id, response);
             self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
         }
@@ -112,9 +119,18 @@ impl Groups<'_> {
         Ok(())
     }
 
-    pub(super) fn add_uncommitted_topics(&mut self, committer: Committer<'_>, id: &str, records: &mut [GroupRecord]) {
+    /// Adds the topics without offsets to the `records` of a commit to the group `id`, and admits their memory.
+    pub(super) fn prepare_offsets(
+        &mut self,
+        committer: Committer<'_>,
+        id: &str,
+        records: &mut [GroupRecord],
+        request: &Request,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ErrorCode> {
         let offsets = self.state.groups.get(id).map(|group| &group.offsets);
         self.shared.lookups.on_commit(committer, id, offsets, records);
+        self.admit_offsets(id, offsets, records, request, cx)
     }
 
     fn check_commit(&mut self, version: i16, body: &OffsetCommitRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {

@@ -19,7 +19,7 @@ use super::lookups::Committer;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::{Api as _, txn_offset_commit_error};
 use crate::context::Context;
-use crate::coordinators::group::offsets::{self, Admission};
+use crate::coordinators::group::offsets::{self, Admission, PendingResponse};
 use crate::coordinators::shard::{Write, WriteKind};
 use crate::coordinators::verifier::{
     ClientProtocol, Verdicts, Verification, VerificationError, Verifier, WriteRequest,
@@ -151,18 +151,19 @@ impl Groups<'_> {
         self.check_transactional_commit(&commit, commit_version, cx)?;
 
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
-        let Admission { response, mut records } =
+        let Admission { mut records, rejections } =
             offsets::admit(&commit, commit_version, Viewer::Client, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
+            let response = PendingResponse { topics: commit.topics, rejections }.build(Ok(()));
             cx.respond(request.id, to_response(response, request.version).into());
             return Ok(());
         }
 
         self.check_losses(&commit, &records, Cause::Request(request.id), cx)?;
-        self.add_uncommitted_topics(Committer::Producer(&request.origin), &body.group_id, &mut records);
-        self.admit_offsets(&body.group_id, &records, request, cx)?;
+        self.prepare_offsets(Committer::Producer(&request.origin), &body.group_id, &mut records, request, cx)?;
 
         let producer = ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch);
+        let response = PendingResponse { topics: commit.topics, rejections };
         let completion = Completion::TxnOffsetCommit(request.id, request.version, Box::new(response));
         let write = Write::new(records, Some(completion), Cause::Request(request.id));
         self.queue(&body.group_id, Write { kind: WriteKind::Transactional(producer, check), ..write }, cx);

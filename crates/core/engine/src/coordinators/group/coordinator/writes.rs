@@ -1,5 +1,6 @@
 //! Queues the records of groups, and handles the results of those writes.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -15,9 +16,10 @@ use super::modern::error_response;
 use super::shard::GroupShard;
 use super::{Groups, transactions};
 use crate::context::Context;
+use crate::coordinators::group::GroupType;
 use crate::coordinators::group::classic::Outcome;
-use crate::coordinators::group::{GroupType, offsets};
 use crate::coordinators::shard::{LogEntry, Write};
+use crate::interface::effect::Response;
 use crate::interface::event::{Cause, EventKind, PartitionName};
 
 impl Group {
@@ -133,17 +135,11 @@ impl Groups<'_> {
 
     pub(super) fn complete(&mut self, completion: Completion, result: Result<(), ErrorCode>, cx: &mut Context<'_>) {
         match completion {
-            Completion::OffsetCommit(request, mut response) => {
-                if let Err(code) = result {
-                    offsets::fail_admitted(&mut response, code);
-                }
-                cx.respond(request, response.into());
+            Completion::OffsetCommit(request, response) => {
+                cx.complete_with(request, move || Response::Body(Box::new(response.build(result).into())));
             }
-            Completion::TxnOffsetCommit(request, version, mut response) => {
-                if let Err(code) = result {
-                    offsets::fail_admitted(&mut response, code);
-                }
-                cx.respond(request, transactions::to_response(*response, version).into());
+            Completion::TxnOffsetCommit(request, version, response) => {
+                cx.respond(request, transactions::to_response(response.build(result), version).into());
             }
             Completion::Marker(slot) => self.shared.marker_results.push((slot, result)),
             Completion::OffsetDelete(request, response) => {

@@ -74,9 +74,7 @@ pub(in crate::coordinators::group) trait AnyGroup: Any + Debug + Send {
     fn emptied_at(&self) -> Option<Timestamp>;
 
     /// Returns whether the group has no records, because it was deleted or no member has joined yet.
-    fn is_dead(&self) -> bool {
-        self.state() == State::Dead
-    }
+    fn is_dead(&self) -> bool;
 
     /// Returns whether any replayed record is still in effect. During replay this can be true for a dead group, because
     /// in a compacted log the members' records may precede the group's metadata record.
@@ -120,6 +118,10 @@ pub(in crate::coordinators::group) trait AnyGroup: Any + Debug + Send {
 impl<P: Protocol> AnyGroup for ModernGroup<P> {
     fn group_type(&self) -> GroupType {
         P::TYPE
+    }
+
+    fn is_dead(&self) -> bool {
+        !self.durable.epochs.exists
     }
 
     fn state(&self) -> State {

@@ -9,19 +9,28 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
+use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitRequest, OffsetCommitResponse, OffsetCommitValue};
 
-use crate::metadata::{Image, TopicIds, Viewer, locate_for};
+use crate::metadata::{Image, TopicIds, Viewer};
 
 /// The result of validating a request.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Admission {
-    /// The response to send once the records are committed.
-    pub response: OffsetCommitResponse,
     /// The records to write.
     pub records: Vec<GroupRecord>,
+    /// The error of each partition that has no record, with its position among all partitions of the request.
+    pub rejections: Vec<(usize, ErrorCode)>,
+}
+
+/// What the response to a request is built from, once the result of its write is known.
+#[derive(Debug)]
+pub struct PendingResponse {
+    /// The request's topics.
+    pub topics: Vec<OffsetCommitRequestTopic>,
+    /// See [`Admission::rejections`].
+    pub rejections: Vec<(usize, ErrorCode)>,
 }
 
 /// Validates a request and builds its records. `max_metadata` is the value of `offset.metadata.max.bytes`. Despite the
@@ -39,26 +48,25 @@ pub fn admit(
         if request.retention_time_ms < 0 { -1 } else { now.get().saturating_add(request.retention_time_ms) };
 
     let mut records = Vec::with_capacity(request.topics.iter().map(|topic| topic.partitions.len()).sum());
-    let mut topics = Vec::with_capacity(request.topics.len());
+    let mut rejections = Vec::new();
     for topic in &request.topics {
-        let named = TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
+        let found = viewer.find(image, TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id));
         let to_record = |partition: &OffsetCommitRequestPartition| -> Result<GroupRecord, ErrorCode> {
-            let located = locate_for(viewer, image, named, partition.partition_index)?;
+            let found = found?;
+            let located = found.log(partition.partition_index)?;
             let metadata = partition.committed_metadata.clone().unwrap_or_default();
             if metadata.encode_utf16().count() > max_metadata as usize {
                 return Err(ErrorCode::OffsetMetadataTooLarge);
             }
 
-            let topic =
-                image.topics.by_id(located.topic_id).map_or_else(String::new, |topic| String::from(&*topic.name));
             let key = OffsetCommitKey {
                 group: request.group_id.clone(),
-                topic,
+                topic: String::from(&*found.name),
                 partition: partition.partition_index,
                 ..Default::default()
             };
 
-            let known_loss = image.partition(located).map(|partition| partition.losses.latest()).unwrap_or_default();
+            let known_loss = found.partition(located.partition).map(|it| it.losses.latest()).unwrap_or_default();
             let value = OffsetCommitValue {
                 offset: partition.committed_offset,
                 // Drop the leader epoch if there is an expiry timestamp, since no record version stores both. Nothing
@@ -73,30 +81,38 @@ pub fn admit(
             Ok(GroupRecord::OffsetCommit(key, Some(value)))
         };
 
-        let mut partitions = Vec::with_capacity(topic.partitions.len());
         for partition in &topic.partitions {
-            let mut response =
-                OffsetCommitResponsePartition { partition_index: partition.partition_index, ..Default::default() };
             match to_record(partition) {
                 Ok(record) => records.push(record),
-                Err(code) => response.error_code = code.code(),
+                Err(code) => rejections.push((records.len() + rejections.len(), code)),
             }
-
-            partitions.push(response);
         }
-
-        let name = topic.name.clone();
-        topics.push(OffsetCommitResponseTopic { name, topic_id: topic.topic_id, partitions, ..Default::default() });
     }
 
-    Admission { response: OffsetCommitResponse { topics, ..Default::default() }, records }
+    Admission { records, rejections }
 }
 
-/// Sets `code` on every partition in `response` that passed validation. Partitions that were already rejected keep
-/// their own error.
-pub fn fail_admitted(response: &mut OffsetCommitResponse, code: ErrorCode) {
-    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
-    for partition in partitions.filter(|partition| partition.error_code == 0) {
-        partition.error_code = code.code();
+impl PendingResponse {
+    /// Builds the response. `result` is that of the write, and applies to every partition that has not been rejected.
+    #[must_use]
+    pub fn build(self, result: Result<(), ErrorCode>) -> OffsetCommitResponse {
+        let of_write = result.err().unwrap_or(ErrorCode::None);
+        let mut rejections = self.rejections.into_iter().peekable();
+        let mut position = 0;
+
+        let mut topics = Vec::with_capacity(self.topics.len());
+        for OffsetCommitRequestTopic { name, topic_id, partitions: requested, .. } in self.topics {
+            let mut partitions = Vec::with_capacity(requested.len());
+            for &OffsetCommitRequestPartition { partition_index, .. } in &requested {
+                let rejection = rejections.next_if(|(rejected, _)| *rejected == position);
+                let error_code = rejection.map_or(of_write, |(_, code)| code).code();
+                partitions.push(OffsetCommitResponsePartition { partition_index, error_code, ..Default::default() });
+                position += 1;
+            }
+
+            topics.push(OffsetCommitResponseTopic { name, topic_id, partitions, ..Default::default() });
+        }
+
+        OffsetCommitResponse { topics, ..Default::default() }
     }
 }

@@ -20,7 +20,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestam
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::TransactionResult;
 
-pub use commit::{Admission, admit, fail_admitted};
+pub use commit::{Admission, PendingResponse, admit};
 pub use expiry::{DueOffset, Retention};
 pub use fetch::fetch_response;
 pub use uncommitted::TopicNames;

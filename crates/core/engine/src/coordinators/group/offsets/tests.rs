@@ -10,12 +10,12 @@ use ottla_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use ottla_protocol::messages::{
-    MetadataRecord, OffsetCommitKey, OffsetCommitRequest, OffsetCommitValue, OffsetFetchRequest, OffsetFetchResponse,
-    PartitionRecord, TopicRecord,
+    MetadataRecord, OffsetCommitKey, OffsetCommitRequest, OffsetCommitResponse, OffsetCommitValue, OffsetFetchRequest,
+    OffsetFetchResponse, PartitionRecord, TopicRecord,
 };
 use ottla_protocol::records::TransactionResult;
 
-use super::{Admission, Offsets, Retention, admit, fetch_response};
+use super::{Admission, Offsets, PendingResponse, Retention, admit, fetch_response};
 use crate::api::Api as _;
 use crate::metadata::Image;
 use crate::metadata::Viewer;
@@ -68,8 +68,16 @@ fn commit(topics: &[(&str, Uuid, &[Commit<'_>])]) -> OffsetCommitRequest {
     }
 }
 
-fn codes(admission: &Admission) -> Vec<Vec<i16>> {
-    let topics = admission.response.topics.iter();
+fn response(
+    request: &OffsetCommitRequest,
+    admission: &Admission,
+    result: Result<(), ErrorCode>,
+) -> OffsetCommitResponse {
+    PendingResponse { topics: request.topics.clone(), rejections: admission.rejections.clone() }.build(result)
+}
+
+fn codes(response: &OffsetCommitResponse) -> Vec<Vec<i16>> {
+    let topics = response.topics.iter();
     topics.map(|topic| topic.partitions.iter().map(|partition| partition.error_code).collect()).collect()
 }
 
@@ -146,7 +154,9 @@ fn commit_validates_each_partition_independently() {
     let rejected = request.error_response(9, &ErrorCode::IllegalGeneration.into());
     assert!(rejected.topics.iter().flat_map(|topic| &topic.partitions).all(|partition| partition.error_code == 22));
     let admission = admit(&request, 9, Viewer::Client, &both(), 4, NOW);
-    assert_eq!(codes(&admission), [vec![0, 3, 12], vec![3], vec![0]]);
+    assert_eq!(codes(&response(&request, &admission, Ok(()))), [vec![0, 3, 12], vec![3], vec![0]]);
+    let failed = response(&request, &admission, Err(ErrorCode::NotCoordinator));
+    assert_eq!(codes(&failed), [vec![16, 3, 12], vec![3], vec![16]]);
     let mut offsets = Offsets::default();
     replayed(&mut offsets, admission.records);
     let all = fetch_response(fetch(9, None), 9, &both(), |_| Ok(Some(&offsets)));
@@ -160,8 +170,9 @@ fn version_10_identifies_topics_by_id() {
     let unknown = Uuid::from_u128(9 << 100);
     let request = commit(&[("", ORDERS, &[(0, 17, ""), (7, 1, "")]), ("", unknown, &[(0, 1, "")])]);
     let admission = admit(&request, 10, Viewer::Client, &both(), 4096, NOW);
-    assert_eq!(codes(&admission), [vec![0, 3], vec![100]]);
-    assert_eq!(admission.response.topics[0].topic_id, ORDERS);
+    let committed = response(&request, &admission, Ok(()));
+    assert_eq!(codes(&committed), [vec![0, 3], vec![100]]);
+    assert_eq!(committed.topics[0].topic_id, ORDERS);
     let mut offsets = Offsets::default();
     replayed(&mut offsets, admission.records);
     let requested: &[(&str, Uuid, &[i32])] = &[("", ORDERS, &[0, 1]), ("", unknown, &[0])];
