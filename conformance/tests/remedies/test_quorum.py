@@ -24,14 +24,16 @@ def without_space(node):
 
 
 @pytest.mark.soak
-@pytest.mark.provokes("no_controller", "unresponsive_brokers")
+@pytest.mark.provokes("no_controller", "unresponsive_brokers", "blocked_partitions")
 def test_majority_of_voters_has_crashed(drill):
     cluster = drill.start(3)
+    cluster.ottla("topic", "create", "spread", "--partitions", "3", "--replication-factor", "3")
     for node in cluster.nodes[1:]:
         node.kill()
 
     quorum = drill.expect("no_controller", advising="lost their disks")
     broker = drill.expect("unresponsive_brokers", cause="no_controller", saying="Broker 3")
+    drill.expect("blocked_partitions", cause="no_controller", saying="spread")
 
     drill.follow(quorum, ("Start the voters that are down.* from nodes 2 and 3", cluster.nodes[1].start), ALTERNATIVE)
     drill.follow(broker, ("Start broker 3", cluster.nodes[2].start), ALTERNATIVE)

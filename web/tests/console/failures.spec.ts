@@ -1,5 +1,16 @@
 import { randomBytes } from "node:crypto";
-import { applyChange, clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
+import {
+  applyChange,
+  clientOf,
+  expect,
+  expectAccessibleInBothThemes,
+  follow,
+  problemOf,
+  rowOf,
+  test,
+} from "../harness/console";
+import { startNode } from "../harness/node";
+import { test as testAlone } from "../harness/test";
 
 // Shorten the broker session, and leave the election to the test. Tests share a cluster only if their flags match, so
 // this test also gets its own cluster.
@@ -40,6 +51,7 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   cluster.writeLine("kill 2");
   const problems = page.getByRole("region", { name: "Problems" });
   await expect(problems).toHaveText(/^Broker 2 is down\..*There is no leader for fragile-0\./);
+  await expect(page.getByRole("region", { name: "Impact" })).toHaveText("Applications cannot read or write fragile-0.");
   await expect(problems.locator('a[href="explore/run/broker-crash"]').first()).toBeVisible();
   await expect(rowOf(page, "fragile", "Affected partitions")).toContainText("Offline");
   await expect(rowOf(page, /orders.*Under-replicated/, "Affected partitions")).toHaveCount(3);
@@ -73,3 +85,34 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   await applyChange(page, "Elect");
   await expect(page.getByText("The preferred replica does not lead")).toBeHidden();
 });
+
+testAlone(
+  "with two of three nodes dead, the pages say what fails and show no stale leader as a fact",
+  async ({ page }) => {
+    const cluster = await startNode("--nodes=3");
+    try {
+      await cluster.ottla("topic create orders --partitions 3 --replication-factor 3".split(" "));
+      await page.goto(cluster.url);
+      await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
+
+      cluster.writeLine("kill 3");
+      await expect(problemOf(page, "Broker 3 is down.")).toContainText("would stop the writes to orders");
+      cluster.writeLine("kill 2");
+      await expect(page.getByRole("region", { name: "Impact" })).toHaveText(
+        /^Applications cannot read or write .*orders.*, and cannot write to .*orders.* with acks=all\./,
+      );
+      await expect(page.getByRole("main")).not.toContainText("would");
+      await expect(rowOf(page, /orders.*Offline/, "Affected partitions").first()).toBeVisible();
+      await expect(page.getByRole("columnheader", { name: "Last known leader" })).toBeVisible();
+
+      await page.goto(`${cluster.url}topics/orders/partitions`);
+      await expect(page.getByText("the leaders and ISRs are only the last known ones")).toBeVisible();
+      await expect(page.getByRole("main")).not.toContainText(/In sync|Under-replicated/);
+
+      await follow(page, "Events");
+      await expect(page.getByText("found no active controller").locator("..").first()).toContainText("ongoing");
+    } finally {
+      await cluster.stop();
+    }
+  },
+);

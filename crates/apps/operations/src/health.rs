@@ -3,13 +3,12 @@
 use futures_util::future::{join, join_all, join4};
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
-use ottla_health::snapshot::{Broker, Healing, Liveness, OutpacedMove, Quorum, Snapshot, Voter};
-use ottla_health::{Kind, Problem, rules};
+use ottla_health::snapshot::{Broker, Healing, Liveness, OutpacedMove, Quorum, Snapshot};
+use ottla_health::{Kind, Outage, Problem, rules};
 use ottla_protocol::extension::problem::NodeProblem;
 
 use crate::brokers::{self, BrokerCondition, BrokerSummary};
 use crate::healing::Recommendation;
-use crate::quorum::{QuorumStatus, Role};
 use crate::reassign::{BalancerMode, Move, MoveStatus, read_moves};
 use crate::topics::min_insync_replicas;
 use crate::{DETAIL_TIMEOUT, Listing, activity, broker_settings, problems};
@@ -35,11 +34,17 @@ pub async fn check(admin: &Admin, forwarder: &Admin) -> Result<Listing<Problem>>
     let metadata = admin.metadata_with_hidden_topics().await?;
     let brokers = brokers::survey(admin, &metadata, Some(&[])).await;
     let reader = Reader { admin, forwarder: Some(forwarder), may_describe_configs: &|_| true };
-    Ok(check_with(reader, &metadata, &brokers).await)
+    let (problems, _) = check_with(reader, &metadata, &brokers).await;
+    Ok(problems)
 }
 
-/// Like [`check`], for a caller that has just read the metadata of all topics and listed the brokers.
-pub async fn check_with(reader: Reader<'_>, metadata: &Metadata, brokers: &Listing<BrokerSummary>) -> Listing<Problem> {
+/// Like [`check`], for a caller that has just read the metadata of all topics and listed the brokers. Also returns
+/// what that metadata does not reflect.
+pub async fn check_with(
+    reader: Reader<'_>,
+    metadata: &Metadata,
+    brokers: &Listing<BrokerSummary>,
+) -> (Listing<Problem>, Outage) {
     let admin = &reader.admin.limited_to(DETAIL_TIMEOUT);
     let facts = Box::pin(Facts::of_brokers(Reader { admin, ..reader }, metadata, brokers));
     let (mut facts, applications) = join(facts, activity::failing_clients(admin, &responding(brokers))).await;
@@ -51,7 +56,8 @@ pub async fn check_with(reader: Reader<'_>, metadata: &Metadata, brokers: &Listi
     }
 
     let items = [rules::of_cluster(&facts.snapshot), applications.items].concat();
-    Listing { items, warnings: [facts.warnings, applications.warnings].concat() }
+    let outage = Outage::of(&facts.snapshot);
+    (Listing { items, warnings: [facts.warnings, applications.warnings].concat() }, outage)
 }
 
 fn responding(brokers: &Listing<BrokerSummary>) -> Vec<NodeId> {
@@ -128,7 +134,7 @@ impl Facts {
         let (quorum, moves) = join(forwarder.describe_quorum(), read_moves(forwarder)).await;
         match &quorum {
             Ok(quorum) => {
-                self.snapshot.quorum = Quorum::Active(voters(quorum));
+                self.snapshot.quorum = Quorum::Active(problems::voters(quorum));
                 let waiting = quorum.observers.iter().filter(|observer| observer.is_waiting_to_vote);
                 self.snapshot.waiting_voters = waiting.map(|observer| observer.id).collect();
             }
@@ -209,16 +215,4 @@ async fn report_if_fenced(admin: &Admin, metadata: &Metadata, broker: &BrokerSum
     }
     let cluster_id = metadata.cluster_id.as_deref()?;
     problems::read_fenced(admin, cluster_id, NodeId::new(broker.id), broker.address.as_deref()?).await
-}
-
-fn voters(quorum: &ottla_client::admin::Quorum) -> Vec<Voter> {
-    // The status lists the voters first, in the same order.
-    let statuses = QuorumStatus::from(quorum).replicas;
-    let mut voters = Vec::new();
-    for (voter, status) in quorum.voters.iter().zip(statuses) {
-        let is_behind = status.role == Role::Follower && status.is_behind();
-        let is_static = voter.directory_id.is_none();
-        voters.push(Voter { node: voter.id, is_behind, has_hung_disk: voter.has_hung_disk, is_static });
-    }
-    voters
 }

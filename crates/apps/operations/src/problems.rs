@@ -5,12 +5,14 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
-use ottla_health::snapshot::{Broker, Liveness, Partition, Snapshot};
+use ottla_health::Outage;
+use ottla_health::snapshot::{Broker, Liveness, Partition, Quorum, Snapshot, Voter};
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::extension::report::ProblemsRequest;
 use tokio::time::timeout;
 
 use crate::diagnostics;
+use crate::quorum::{QuorumStatus, Role};
 
 /// A fenced broker is usually down, and its host may not even refuse the connection.
 const FENCED_BROKER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -48,6 +50,34 @@ pub async fn read(admin: &Admin, metadata: &Metadata, brokers: &[NodeId]) -> Sna
         }
     }
     snapshot
+}
+
+/// Returns the outage in `snapshot`, which has the brokers and their reports. The controller is asked only if those
+/// show a failure, and if there is a `forwarder`.
+pub(crate) async fn read_outage(snapshot: &mut Snapshot, forwarder: Option<&Admin>) -> Outage {
+    if let Some(forwarder) = forwarder
+        && !Outage::of(snapshot).is_empty()
+    {
+        snapshot.quorum = match forwarder.describe_quorum().await {
+            Ok(quorum) => Quorum::Active(voters(&quorum)),
+            Err(error) if error.is_retriable() => Quorum::Leaderless,
+            Err(_) => Quorum::Unknown,
+        };
+    }
+    Outage::of(snapshot)
+}
+
+/// Returns the facts about the voters of a quorum.
+pub(crate) fn voters(quorum: &ottla_client::admin::Quorum) -> Vec<Voter> {
+    // The status lists the voters first, in the same order.
+    let statuses = QuorumStatus::from(quorum).replicas;
+    let mut voters = Vec::new();
+    for (voter, status) in quorum.voters.iter().zip(statuses) {
+        let is_behind = status.role == Role::Follower && status.is_behind();
+        let is_static = voter.directory_id.is_none();
+        voters.push(Voter { node: voter.id, is_behind, has_hung_disk: voter.has_hung_disk, is_static });
+    }
+    voters
 }
 
 /// Requests the problems of a fenced broker, which the metadata does not list. Returns `None` unless that broker of

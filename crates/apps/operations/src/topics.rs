@@ -9,7 +9,7 @@ use ottla_client::admin::{
     Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
-use ottla_health::{Problem, Subject, rules};
+use ottla_health::{Availability, Outage, Problem, Subject, rules};
 use ottla_protocol::health::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,6 +17,8 @@ use serde::Serialize;
 use crate::configs::TIERING;
 use crate::offsets::{self, online_bounds};
 use crate::{DETAIL_TIMEOUT, Listing, diagnostics, ids, problems};
+
+const STALE_METADATA: &str = "no active controller responds, so the leaders and ISRs are only the last known ones";
 
 /// Returns whether a topic belongs to the brokers, or to a tool such as the schema registry. By convention, the names
 /// of such topics start with `_`. Lists and counts show them as internal, and they are never pruned.
@@ -38,7 +40,7 @@ pub struct TopicSummary {
     pub partition_count: usize,
     /// The smallest number of replicas of a partition. A partition that is being reassigned has more.
     pub replication_factor: usize,
-    /// The number of partitions without a leader.
+    /// The number of partitions without a working leader.
     pub offline_partitions: usize,
     /// The number of partitions with a leader whose ISR is smaller than the replication factor.
     pub under_replicated_partitions: usize,
@@ -46,19 +48,24 @@ pub struct TopicSummary {
     pub impaired_partitions: usize,
     /// The number of other partitions with a leader whose ISR includes a broker that is not responding.
     pub unresponsive_partitions: usize,
+    /// Whether no controller responds. The leaders, the ISRs and `under_replicated_partitions` are then only the last
+    /// known ones.
+    pub is_stale: bool,
 }
 
-/// The worst condition of a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+/// The worst condition of a partition. The states are ordered from the worst to the best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum PartitionState {
-    /// It has no leader.
+    /// It has no leader, or its leader does not respond and no controller can replace it.
     Offline,
     /// A broker reports a problem with its replica.
     Impaired,
     /// A broker in its ISR is not responding, and has not been fenced yet. Writes with `acks=all` wait. If that broker
     /// is the leader, all requests wait.
     Unresponsive,
+    /// The brokers in its last known ISR respond, but no controller does.
+    Unknown,
     /// Its ISR is smaller than the replication factor.
     UnderReplicated,
     /// A reassignment is adding replicas.
@@ -72,7 +79,7 @@ pub enum PartitionState {
 pub struct Conditions {
     reassignments: BTreeMap<TopicPartition, Reassignment>,
     problems: BTreeMap<TopicPartition, Vec<Problem>>,
-    unresponsive_brokers: BTreeSet<NodeId>,
+    outage: Outage,
     /// Why the conditions may be incomplete.
     pub warnings: Vec<String>,
 }
@@ -101,7 +108,7 @@ pub struct TopicDetails {
 pub struct PartitionDetails {
     /// The partition index.
     pub partition: i32,
-    /// The leader; `None` if the partition is offline.
+    /// The leader in the metadata; `None` if there is none.
     pub leader: Option<i32>,
     /// The leader epoch.
     pub leader_epoch: Option<i32>,
@@ -133,6 +140,19 @@ pub struct PartitionDetails {
     pub remote_size_bytes: Option<u64>,
 }
 
+impl PartitionState {
+    /// Returns the state that follows from an outage, or `None` if the partition's metadata can be trusted.
+    #[must_use]
+    pub fn during(outage: &Outage, partition: &PartitionDescription) -> Option<Self> {
+        match outage.availability(partition.leader, &partition.isr) {
+            Availability::Offline => Some(Self::Offline),
+            Availability::Blocked | Availability::FailingOver => Some(Self::Unresponsive),
+            Availability::Served if outage.has_stale_metadata() => Some(Self::Unknown),
+            Availability::Served => None,
+        }
+    }
+}
+
 impl Conditions {
     /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is
     /// out of sync.
@@ -144,12 +164,19 @@ impl Conditions {
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
         let hosts = BTreeSet::from_iter(partitions().flat_map(|it| &it.replicas));
         let live_hosts = Vec::from_iter(brokers.iter().map(|it| it.id).filter(|id| hosts.contains(id)));
-        let reports = problems::read(admin, metadata, &live_hosts).await;
+        let mut reports = problems::read(admin, metadata, &live_hosts).await;
+        let outage = problems::read_outage(&mut reports, forwarder).await;
+
         let missing = reports.missing_reports.iter();
         let mut warnings =
             Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
 
+        if outage.has_stale_metadata() {
+            warnings.insert(0, STALE_METADATA.to_owned());
+        }
+
         let listed = match forwarder {
+            _ if outage.has_stale_metadata() => Ok(BTreeMap::new()),
             _ if !partitions().any(|it| replication(it, None).is_under_replicated()) => Ok(BTreeMap::new()),
             Some(forwarder) => forwarder.list_partition_reassignments().await,
             None => Err(ErrorCode::ClusterAuthorizationFailed.into()),
@@ -167,7 +194,7 @@ impl Conditions {
             }
         }
 
-        Self { reassignments, problems, unresponsive_brokers: admin.avoided_brokers().collect(), warnings }
+        Self { reassignments, problems, outage, warnings }
     }
 
     /// Summarizes a topic.
@@ -186,17 +213,19 @@ impl Conditions {
             under_replicated_partitions: counts.filter(|it| it.is_under_replicated()).count(),
             impaired_partitions: count(PartitionState::Impaired),
             unresponsive_partitions: count(PartitionState::Unresponsive),
+            is_stale: self.outage.has_stale_metadata(),
         }
     }
 
     fn state(&self, name: &TopicPartition, partition: &PartitionDescription) -> PartitionState {
         let counts = replication(partition, self.reassignments.get(name));
-        if !counts.has_leader {
+        let in_outage = PartitionState::during(&self.outage, partition);
+        if in_outage == Some(PartitionState::Offline) {
             PartitionState::Offline
         } else if self.problems.contains_key(name) {
             PartitionState::Impaired
-        } else if partition.isr.iter().any(|id| self.unresponsive_brokers.contains(id)) {
-            PartitionState::Unresponsive
+        } else if let Some(state) = in_outage {
+            state
         } else if counts.is_under_replicated() {
             PartitionState::UnderReplicated
         } else if counts.adding > 0 {
@@ -265,7 +294,7 @@ pub async fn describe_each(
     ];
 
     let warnings = errors.into_iter().filter_map(|(what, error)| Some(format!("cannot read all {what}: {}", error?)));
-    let warnings = Vec::from_iter(warnings.chain(conditions.warnings.iter().cloned()));
+    let warnings = Vec::from_iter(conditions.warnings.iter().cloned().chain(warnings));
 
     let partition_details = |(partition, description): (TopicPartition, &PartitionDescription)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());

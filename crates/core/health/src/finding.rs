@@ -3,6 +3,7 @@
 use ottla_protocol::extension::problem::Awaited;
 
 use crate::component::Component;
+use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -32,6 +33,11 @@ pub(crate) trait Finding {
     /// Returns the severity of this case, which is at most [`Self::SEVERITY`].
     fn severity(&self) -> Severity {
         Self::SEVERITY
+    }
+
+    /// Returns what applications cannot do because of this problem of the cluster, if that is certain.
+    fn impact(&self) -> Option<Impact> {
+        None
     }
 
     /// Returns what does not work because of this problem.

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use crate::component::Component;
 use crate::findings::access::{DENIED_BY_ACLS, access_review};
+use crate::impact;
 use crate::kind::{Area, Kind};
 use crate::problem::Problem;
 use crate::severity::Severity;
@@ -19,6 +20,8 @@ use crate::subject::Subject;
 pub struct Health {
     /// The state of the cluster itself. Groups and applications do not affect it.
     pub status: Status,
+    /// What applications cannot do now because of the cluster, in sentences, the most serious first.
+    pub impact: Vec<String>,
     /// The status in words, with the number of groups and applications that need attention.
     pub summary: String,
     /// That number.
@@ -62,10 +65,11 @@ impl Health {
             Some(Severity::Warning | Severity::Notice) | None => Status::PartlyChecked,
         };
 
+        let impact = impact::describe(problems.iter().filter_map(|problem| problem.impact.as_ref()));
         let problems = group_by_cause(problems);
         let applications_with_problems = count_applications(&problems);
         let summary = summarize(status, applications_with_problems);
-        Self { status, summary, applications_with_problems, problems, warnings }
+        Self { status, impact, summary, applications_with_problems, problems, warnings }
     }
 
     /// Iterates over all problems, including those that are effects.

@@ -99,6 +99,7 @@ kinds! {
     "failed_coordinators": Storage, replicas::FailedCoordinators;
     "lost_share_state": Storage, share::LostShareState;
     "offline_partitions": Partitions, partitions::OfflinePartitions;
+    "blocked_partitions": Partitions, partitions::BlockedPartitions;
     "under_min_isr": Partitions, partitions::UnderMinIsr;
     "under_replicated": Partitions, partitions::UnderReplicated;
     "at_min_isr": Partitions, partitions::AtMinIsr;

@@ -6,14 +6,17 @@
 //! - `findings` defines each kind of problem: its severity, subjects, sentence, remedy and documentation.
 //! - [`Kind`] lists them.
 //! - [`rules`] turns facts into problems.
-//! - [`Health`] groups the problems by their cause, and gives the overall status.
+//! - [`Health`] groups the problems by their cause, and gives the overall status and its `impact` on applications.
+//! - [`Outage`] decides whether a partition serves clients, and whether the metadata is current.
 #![warn(missing_docs)]
 
 mod component;
 mod finding;
 mod findings;
 mod health;
+mod impact;
 mod kind;
+mod outage;
 mod problem;
 mod remedy;
 pub mod rules;
@@ -27,6 +30,7 @@ pub use finding::Definition;
 pub use findings::access::{access_review, confirm_access_command};
 pub use health::{Health, Status, attribute_to_hold, group_by_cause};
 pub use kind::{Area, Kind};
+pub use outage::{Availability, Outage};
 pub use problem::Problem;
 pub use remedy::{Remedy, Step};
 pub use severity::Severity;

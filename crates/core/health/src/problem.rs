@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::component::Component;
+use crate::impact::Impact;
 use crate::kind::{Area, Kind, Listed};
 use crate::remedy::Remedy;
 use crate::severity::Severity;
@@ -33,6 +34,8 @@ pub struct Problem {
     /// The problems that this one causes, directly or not. They have no effects of their own.
     pub effects: Vec<Self>,
     #[serde(skip)]
+    pub(crate) impact: Option<Impact>,
+    #[serde(skip)]
     pub(crate) disrupts: Vec<Component>,
     #[serde(skip)]
     pub(crate) explained_by: Vec<Component>,
@@ -57,6 +60,7 @@ impl Problem {
             remedy: finding.remedy(),
             lesson: F::LESSON,
             effects: Vec::new(),
+            impact: finding.impact(),
             disrupts: finding.disrupts(),
             explained_by: finding.explained_by(),
             awaited: finding.awaited().map(Component::of_awaited).unwrap_or_default(),

@@ -17,7 +17,8 @@ const COLUMNS: Column<BrokerSummary>[] = [
   { name: "Status", width: 140, cell: (broker) => <BrokerStatus {...broker} />, sortBy: ({ state }) => state },
   textColumn("Address", undefined, ({ address }) => address),
   textColumn("Rack", 90, ({ rack }) => rack),
-  numberColumn("Leaders", 90, ({ leaders }) => leaders),
+  // The metadata names such a broker as the leader until a controller fences it.
+  numberColumn("Leaders", 90, ({ state, leaders }) => (state === "unreachable" ? null : leaders)),
   numberColumn("Replicas", 92, ({ replicas }) => replicas),
   numberColumn("Log size", 100, ({ size_bytes }) => size_bytes, bytes),
   {

@@ -1,6 +1,8 @@
 import { count } from "../../text/format";
 import type { Health, Problem } from "../api/schema";
 import { ElectButton } from "../brokers/balancing";
+import { printable } from "../printable";
+import { Icon } from "../ui/icon";
 import { Status, type Tone } from "../ui/status";
 
 const STATUSES: Record<Health["status"], [Tone, string]> = {
@@ -20,6 +22,19 @@ export function HealthStatus({ status, applications_with_problems: troubled }: H
         <Status tone="bad">{count(troubled, "application needs", "applications need")} attention</Status>
       )}
     </>
+  );
+}
+
+/** What applications cannot do now. */
+export function Impact({ impact: [first, ...rest] }: Health) {
+  if (!first) return null;
+  return (
+    <section class="callout problem" aria-label="Impact">
+      <Icon name="bad" />
+      <div>
+        <b>{printable(first)}</b> {printable(rest.join(" "))}
+      </div>
+    </section>
   );
 }
 

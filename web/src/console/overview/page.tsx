@@ -10,15 +10,15 @@ import { url } from "../router";
 import { DeletedTopics } from "../topics/deleted";
 import { isMirrorDestination } from "../topics/mirror";
 import { NoTopics } from "../topics/no-topics";
-import { REPLICATION_COLUMNS } from "../topics/replication";
+import { replicationColumns } from "../topics/replication";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
-import { Page, Section, Stats } from "../ui/page";
+import { Page, Section, Stats, type Stat } from "../ui/page";
 import { ProblemList } from "../ui/problem";
 import { Table } from "../ui/table";
 import { RecentEvents } from "./events";
 import { Backup } from "./backup";
-import { HealthStatus, remedyButton } from "./health";
+import { HealthStatus, Impact, remedyButton } from "./health";
 import { Sample } from "./sample";
 import { TrafficCharts } from "./traffic";
 
@@ -40,6 +40,7 @@ export default function OverviewPage() {
       status={overview.data && !overview.error && <HealthStatus {...overview.data.health} />}
       actions={(isEmpty || hasOnlySample) && <FirstSteps />}
     >
+      {overview.data && !overview.error && <Impact {...overview.data.health} />}
       <Loaded resource={overview}>
         {(data) => (
           <>
@@ -79,10 +80,15 @@ function FirstSteps() {
 }
 
 function Totals(overview: Overview) {
-  const { brokers, topics, partitions, offline_partitions, under_replicated_partitions } = overview;
+  const { brokers, topics, partitions, offline_partitions, unresponsive_partitions, under_replicated_partitions } =
+    overview;
   const internal = (total: number) => (total > 0 ? `+ ${number(total)} internal` : undefined);
-  const includingInternal = (total: number) =>
-    total > 0 && overview.internal_topics > 0 ? "incl. internal" : undefined;
+  const faulty = (name: string, total: number): Stat => ({
+    name,
+    value: number(total),
+    note: total > 0 && overview.internal_topics > 0 ? "incl. internal" : undefined,
+    isBad: total > 0,
+  });
   const up = brokers.filter(({ state }) => state === "up").length;
   const sizes = brokers.flatMap(({ size_bytes }) => size_bytes ?? []);
   return (
@@ -91,18 +97,11 @@ function Totals(overview: Overview) {
         { name: "Brokers up", value: `${up} of ${brokers.length}`, isBad: up < brokers.length },
         { name: "Topics", value: number(topics), note: internal(overview.internal_topics) },
         { name: "Partitions", value: number(partitions), note: internal(overview.internal_partitions) },
-        {
-          name: "Under-replicated",
-          value: number(under_replicated_partitions),
-          note: includingInternal(under_replicated_partitions),
-          isBad: under_replicated_partitions > 0,
-        },
-        {
-          name: "Offline",
-          value: number(offline_partitions),
-          note: includingInternal(offline_partitions),
-          isBad: offline_partitions > 0,
-        },
+        overview.is_stale
+          ? { name: "Under-replicated", value: "—", note: "unknown" }
+          : faulty("Under-replicated", under_replicated_partitions),
+        ...(unresponsive_partitions > 0 ? [faulty("Not responding", unresponsive_partitions)] : []),
+        faulty("Offline", offline_partitions),
         {
           name: "Log size",
           value: bytes(sizes.length > 0 ? sizes.reduce((sum, size) => sum + size) : null),
@@ -113,14 +112,16 @@ function Totals(overview: Overview) {
   );
 }
 
-function AffectedPartitions({ affected, offline_partitions, under_replicated_partitions }: Overview) {
-  const total = offline_partitions + under_replicated_partitions;
+function AffectedPartitions(overview: Overview) {
+  const { affected, offline_partitions, unresponsive_partitions, under_replicated_partitions } = overview;
+  // A partition can be counted as both not responding and under-replicated.
+  const total = offline_partitions + Math.max(unresponsive_partitions, under_replicated_partitions);
   return (
     <Section
       title="Affected partitions"
       aside={
         <>
-          {total > affected.length && `The first ${number(affected.length)} of ${number(total)}.`}
+          {total > affected.length && `The first ${number(affected.length)} of at least ${number(total)}.`}
           <a class="link" href="topics?unhealthy=true&internal=true">
             Affected topics
           </a>
@@ -137,7 +138,7 @@ function AffectedPartitions({ affected, offline_partitions, under_replicated_par
             cell: ({ topic }) => <Name name={topic} href={url`topics/${topic}/partitions`} />,
             sortBy: ({ topic }) => topic,
           },
-          ...REPLICATION_COLUMNS,
+          ...replicationColumns(overview),
         ]}
       />
     </Section>

@@ -7,7 +7,7 @@ import { Stats } from "../ui/page";
 import { ProblemList } from "../ui/problem";
 import { Meter, Problem } from "../ui/status";
 import { type Column, Table } from "../ui/table";
-import { REPLICATION_COLUMNS } from "./replication";
+import { replicationColumns } from "./replication";
 
 const TIER_COLUMNS: Column<Partition>[] = [
   {
@@ -54,7 +54,7 @@ export function Partitions({ topic }: { topic: Topic }) {
         </Problem>
       )}
       <ProblemList problems={topic.problems} isOwnPage />
-      {topic.under_replicated_partitions > 0 && (
+      {topic.under_replicated_partitions > 0 && !topic.is_stale && (
         <Problem scenario="broker-crash">
           {count(topic.under_replicated_partitions, "partition has", "partitions have")} a replica that is out of sync.
         </Problem>
@@ -75,7 +75,7 @@ export function Partitions({ topic }: { topic: Topic }) {
         sort="Partition"
         sortParam="sort"
         columns={[
-          ...REPLICATION_COLUMNS,
+          ...replicationColumns(topic),
           { name: "Start offset", width: 124, isNumeric: true, cell: (row) => integer(row.log_start_offset) },
           ...(partitions.some((row) => row.local_log_start_offset !== null) ? TIER_COLUMNS : []),
           { name: "High watermark", width: 128, isNumeric: true, cell: (row) => integer(row.high_watermark) },

@@ -23,7 +23,7 @@ export function narrateHealth({ data, error }: Resource<Health>, state: State): 
   if (!data) return { text: ["Checking the cluster's health.", ""], problems };
 
   const [worst] = problems;
-  if (worst) return { text: [data.summary, printable(worst.sentence)], problems };
+  if (worst) return { text: [printable(data.impact[0] ?? data.summary), printable(worst.sentence)], problems };
 
   const { text, highlight } = describeContents(state);
   return { text: [data.summary, text], highlight, problems };

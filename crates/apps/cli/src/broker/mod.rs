@@ -146,7 +146,12 @@ fn row(broker: &BrokerSummary) -> [Cell; 8] {
         Some(Restriction::Removing) => state.annotated("removing"),
     };
 
-    let [leaders, replicas] = [broker.leaders, broker.replicas].map(Cell::count);
+    // The metadata names an unreachable broker as the leader until a controller fences it.
+    let [mut leaders, replicas] = [broker.leaders, broker.replicas].map(Cell::count);
+    if broker.state == BrokerCondition::Unreachable {
+        leaders = leaders.annotated("last known");
+    }
+
     let [size, free] = [broker.size_bytes, broker.free_bytes].map(|bytes| bytes.map(Cell::bytes).into());
     [
         broker.id.into(),

@@ -63,7 +63,10 @@ fn report(health: &Health, has_detail: bool) -> Report {
         explain_problems(&health.problems)
     };
 
-    let report = Report::new("Problem", &health.problems).text(&health.summary).table(table);
+    let mut headline = health.impact.clone();
+    headline.push(health.summary.clone());
+
+    let report = Report::new("Problem", &health.problems).text(headline.join(" ")).table(table);
     report.lines(explanation).with_warnings(&health.warnings)
 }
 

@@ -85,6 +85,7 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
 pub(super) fn status(topic: &TopicSummary) -> Cell {
     let TopicSummary { offline_partitions, impaired_partitions, unresponsive_partitions, .. } = *topic;
     match (offline_partitions, impaired_partitions, unresponsive_partitions, topic.under_replicated_partitions) {
+        (0, 0, 0, _) if topic.is_stale => Cell::from("unknown").warn(),
         (0, 0, 0, 0) => Cell::from("ok").good(),
         (0, 0, 0, count) => Cell::from(format!("{count} under-replicated")).warn(),
         (0, 0, count, _) => Cell::from(format!("{count} not responding")).bad(),
@@ -134,7 +135,7 @@ fn details(topic: &TopicDetails, retention: &Retention) -> Report {
     Report::new("TopicDetails", [Described { topic, retention }])
         .fields(fields)
         .text(&retention.explanation)
-        .table(Table::new(header, topic.partitions.iter().map(partition_row)))
+        .table(Table::new(header, topic.partitions.iter().map(|it| partition_row(it, &topic.summary))))
         .table(Table::new(["PARTITION", "REMOTE", "REMOTE-SIZE", "LOCAL"], tiers))
         .table(Table::new(["CONFIG", "VALUE"], configs))
         .lines(problems)
@@ -163,11 +164,18 @@ fn skew_hint(topic: &TopicDetails) -> String {
     format!("Partition {partition} has {ratio:.1} times the mean number of offsets. See its keys with `{analyze}`.")
 }
 
-fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {
-    let isr = Cell::list(&partition.isr);
+fn partition_row(partition: &PartitionDetails, topic: &TopicSummary) -> [Cell; 8] {
+    let known = |cell: Cell| if topic.is_stale { cell.annotated("last known") } else { cell };
+    let leader = match partition.leader {
+        None => Cell::from("none").bad(),
+        Some(id) if partition.state == PartitionState::Offline => Cell::from(id).annotated("not responding").bad(),
+        Some(id) => known(Cell::from(id)),
+    };
+
+    let isr = known(Cell::list(&partition.isr));
     [
         partition.partition.into(),
-        partition.leader.map_or(Cell::from("none").bad(), Cell::from),
+        leader,
         Cell::list(&partition.replicas),
         if matches!(partition.state, PartitionState::InSync | PartitionState::Reassigning) { isr } else { isr.warn() },
         partition.log_start_offset.into(),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_client::{NodeId, TopicPartition};
-use ottla_health::{Health, Kind, Subject, rules};
+use ottla_health::{Health, Kind, Outage, Subject, rules};
 use ottla_operations::Listing;
 use ottla_operations::backup::BackupStatus;
 use ottla_operations::brokers::{self, BrokerSummary};
@@ -32,17 +32,21 @@ struct Overview {
     internal_partitions: usize,
     /// Including those of internal topics, as in the metrics.
     offline_partitions: usize,
-    /// Including those of internal topics, as in the metrics.
+    /// The other partitions whose ISR has a broker that does not respond.
+    unresponsive_partitions: usize,
+    /// Including those of internal topics, as in the metrics. 0 if `is_stale`.
     under_replicated_partitions: usize,
+    /// Whether no controller responds, so that the leaders and ISRs are only the last known ones.
+    is_stale: bool,
     brokers: Vec<BrokerSummary>,
-    /// Up to 1,000 partitions: the offline ones, and then those with the fewest in-sync replicas.
+    /// Up to 1,000 partitions: the offline ones, those that do not respond, and then those with the fewest in-sync replicas.
     affected: Vec<AffectedPartition>,
     /// Absent if backups are off, and without DESCRIBE on the cluster.
     backup: Option<BackupStatus>,
     warnings: Vec<String>,
 }
 
-/// A partition that is offline or under-replicated.
+/// A partition that is offline, does not respond, or is under-replicated.
 #[derive(Serialize, JsonSchema)]
 struct AffectedPartition {
     topic: String,
@@ -60,17 +64,22 @@ pub(super) fn routes(routes: &mut Routes) {
 
 async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     let (metadata, all) = tokio::try_join!(user.admin().metadata(), user.admin().metadata_with_hidden_topics())?;
-    let ((brokers, mut health), backup) = tokio::join!(check(&user, &all, None), backup::status(&user));
+    let (Checked { brokers, mut health, outage }, backup) =
+        tokio::join!(check(&user, &all, None), backup::status(&user));
 
     let mut warnings = health.warnings.clone();
     if let Err(error) = &backup {
         warnings.push(format!("cannot read the status of the backup: {error}"));
     }
-    let mut affected = affected(&all, &health);
-    shorten(&mut health);
-    let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
-    let under_replicated_partitions = affected.len() - offline_partitions;
+
+    let lagging = under_replicated(&health);
+    let mut affected = affected(&all, &outage, &lagging);
+    let count = |state| affected.iter().filter(|partition| partition.state == state).count();
+    let offline_partitions = count(PartitionState::Offline);
+    let unresponsive_partitions = count(PartitionState::Unresponsive);
     affected.truncate(MAX_AFFECTED);
+    shorten(&mut health);
+
     let (internal, external): (Vec<_>, Vec<_>) = metadata.topics.iter().partition(|topic| is_reserved(topic));
     let partitions = |topics: &[&TopicDescription]| topics.iter().map(|topic| topic.partitions.len()).sum();
     Ok(Overview {
@@ -81,7 +90,9 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
         internal_partitions: partitions(&internal),
         cluster_id: metadata.cluster_id,
         offline_partitions,
-        under_replicated_partitions,
+        unresponsive_partitions,
+        under_replicated_partitions: lagging.len(),
+        is_stale: outage.has_stale_metadata(),
         brokers,
         affected,
         backup: backup.unwrap_or_default(),
@@ -91,13 +102,19 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
 
 async fn health(user: User, _: NoQuery) -> Result<Health> {
     let metadata = user.admin().metadata_with_hidden_topics().await?;
-    let (_, mut health) = check(&user, &metadata, Some(&[])).await;
+    let mut health = check(&user, &metadata, Some(&[])).await.health;
     shorten(&mut health);
     Ok(health)
 }
 
+struct Checked {
+    brokers: Vec<BrokerSummary>,
+    health: Health,
+    outage: Outage,
+}
+
 /// Lists the brokers and all problems. The brokers' sizes cover the `measured` partitions, or else all.
-async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartition]>) -> (Vec<BrokerSummary>, Health) {
+async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartition]>) -> Checked {
     let admin = user.admin();
     let (brokers, forwarder) = if user.may_on_cluster(Operation::Describe) {
         (brokers::survey(admin, metadata, measured).await, Some(user.forwarder()))
@@ -116,7 +133,7 @@ async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartiti
             brokers::add_statuses(&mut listed, forwarder).await;
         }
     };
-    let (mut found, groups, ()) =
+    let ((mut found, outage), groups, ()) =
         tokio::join!(health::check_with(reader, metadata, &brokers), groups::measure(user.clone(), None), add_statuses);
 
     // A coordinator that is down is a problem of the cluster, and the pages on groups say which are missing.
@@ -127,7 +144,7 @@ async fn check(user: &User, metadata: &Metadata, measured: Option<&[TopicPartiti
 
     let mut health = Health::new(found.items, found.warnings);
     health.select_cluster(&user.session.clients.flags);
-    (listed, health)
+    Checked { brokers: listed, health, outage }
 }
 
 /// A page needs the subjects only for its links, and one dead broker can affect every partition.
@@ -140,25 +157,33 @@ fn shorten(health: &mut Health) {
     }
 }
 
-fn affected(metadata: &Metadata, health: &Health) -> Vec<AffectedPartition> {
-    // Take the under-replicated partitions from the health check. The metadata alone cannot distinguish a lagging
-    // replica from one that a reassignment is still adding.
-    let lagging = health.all().filter(|problem| problem.kind == Kind::UnderReplicated);
-    let lagging =
-        BTreeSet::from_iter(lagging.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition));
+/// The metadata alone cannot distinguish a lagging replica from one that a reassignment is still adding.
+fn under_replicated(health: &Health) -> BTreeSet<TopicPartition> {
+    let problems = health.all().filter(|problem| problem.kind == Kind::UnderReplicated);
+    problems.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition).collect()
+}
 
+fn affected(metadata: &Metadata, outage: &Outage, lagging: &BTreeSet<TopicPartition>) -> Vec<AffectedPartition> {
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
-    let partitions = metadata.partitions().filter(|(name, it)| it.leader.is_none() || lagging.contains(name));
-    let mut affected = Vec::from_iter(partitions.map(|(name, description)| AffectedPartition {
-        topic: name.topic.to_string(),
-        partition: description.id.get(),
-        state: if description.leader.is_some() { PartitionState::UnderReplicated } else { PartitionState::Offline },
-        leader: description.leader.map(NodeId::get),
-        replicas: ids(&description.replicas),
-        isr: ids(&description.isr),
-    }));
+
+    let mut affected = Vec::new();
+    for (name, description) in metadata.partitions() {
+        let state = match PartitionState::during(outage, description) {
+            Some(state @ (PartitionState::Offline | PartitionState::Unresponsive)) => state,
+            None if lagging.contains(&name) => PartitionState::UnderReplicated,
+            Some(_) | None => continue,
+        };
+        affected.push(AffectedPartition {
+            topic: name.topic.to_string(),
+            partition: description.id.get(),
+            state,
+            leader: description.leader.map(NodeId::get),
+            replicas: ids(&description.replicas),
+            isr: ids(&description.isr),
+        });
+    }
 
     // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
-    affected.sort_by_key(|it| (it.leader.is_some(), it.isr.len(), it.topic.starts_with('_')));
+    affected.sort_by_key(|it| (it.state, it.isr.len(), it.topic.starts_with('_')));
     affected
 }

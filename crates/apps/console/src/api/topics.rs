@@ -60,7 +60,7 @@ struct Topic {
 struct Partition {
     partition: i32,
     state: PartitionState,
-    /// Null if the partition is offline.
+    /// Null if the metadata has none.
     leader: Option<i32>,
     leader_epoch: Option<i32>,
     /// The preferred leader comes first.
@@ -95,7 +95,7 @@ async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     };
 
     let items = metadata.topics.iter().map(row).collect();
-    Ok(List { items, warnings: [sizes.warnings, conditions.warnings].concat() })
+    Ok(List { items, warnings: [conditions.warnings, sizes.warnings].concat() })
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -139,7 +139,7 @@ async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
     let TopicDetails { summary, offsets, size_bytes, partitions, mut warnings, .. } =
         topics::describe(user.admin(), forwarder(&user), topic).await;
-    if summary.offline_partitions > 0 {
+    if summary.offline_partitions > 0 && !summary.is_stale {
         warnings.insert(0, "the offsets of offline partitions are unknown".to_owned());
     }
 

@@ -9,6 +9,7 @@ use ottla_text::shell::Command;
 use super::clients::Clients;
 use crate::component::Component;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -54,6 +55,10 @@ impl Finding for AccessOnHold {
 
     fn remedy(&self) -> Remedy {
         access_review()
+    }
+
+    fn impact(&self) -> Option<Impact> {
+        Some(Impact::Access)
     }
 
     fn disrupts(&self) -> Vec<Component> {

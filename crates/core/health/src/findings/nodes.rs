@@ -13,7 +13,7 @@ pub(crate) struct FencedBrokers {
     pub(crate) node: NodeId,
     pub(crate) is_running: bool,
     pub(crate) has_replicas: bool,
-    /// Whether each of its partitions has a leader, and another broker that could take the replica.
+    /// Whether there is a controller, and each of its partitions has a leader and another broker for the replica.
     pub(crate) is_replaceable: bool,
     pub(crate) is_static_voter: bool,
 }

@@ -1,15 +1,14 @@
 //! Partitions that lack a leader or in-sync replicas.
 
-use std::sync::Arc;
-
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::NodeId;
+use ottla_text::abbreviate;
 use ottla_text::shell::Command;
-use ottla_text::{abbreviate, plural};
 
-use super::names::name_nodes;
+use super::names::{name_nodes, name_partitions, topics_of};
 use crate::component::Component;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -23,9 +22,10 @@ pub(crate) struct OfflinePartitions {
 impl Finding for OfflinePartitions {
     const TITLE: &str = "Partitions offline";
     const SEVERITY: Severity = Severity::Failing;
-    const DOCS: &str = "A partition has no leader, so it can be neither read nor written. If its in-sync replicas are \
-        lost for good, `ottla partition elect --unclean` elects another replica, and **loses the records that only \
-        they had**. See [When a partition has no leader](no-leader.md).";
+    const DOCS: &str = "A partition has no leader, so it can be neither read nor written. Without a controller, that \
+        includes one whose last known leader does not respond. If its in-sync replicas are lost for good, `ottla \
+        partition elect --unclean` elects another replica, and **loses the records that only they had**. See \
+        [When a partition has no leader](no-leader.md).";
     const LESSON: Option<&str> = Some("explore/run/unclean-election");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -44,9 +44,57 @@ impl Finding for OfflinePartitions {
         ))
     }
 
+    fn impact(&self) -> Option<Impact> {
+        Some(Impact::ReadsAndWrites(self.partitions.clone()))
+    }
+
     fn disrupts(&self) -> Vec<Component> {
         let partitions = self.partitions.iter().cloned().map(Component::Partition);
         partitions.chain(writes(&self.partitions)).collect()
+    }
+
+    fn explained_by(&self) -> Vec<Component> {
+        replicas(&self.partitions, &self.missing)
+    }
+}
+
+pub(crate) struct BlockedPartitions {
+    pub(crate) partitions: Vec<TopicPartition>,
+    /// The followers in their ISRs that do not respond.
+    pub(crate) missing: Vec<NodeId>,
+}
+
+impl Finding for BlockedPartitions {
+    const TITLE: &str = "Writes time out";
+    const SEVERITY: Severity = Severity::Failing;
+    const DOCS: &str = "A partition's leader waits for an in-sync follower that does not respond, and no controller \
+        can remove that follower from the ISR. Consumers see no new records, and a lower `min.insync.replicas` would \
+        not help.";
+    const LESSON: Option<&str> = Some("explore/run/controller-failover");
+    const IS_VISIBLE_TO_NODES: bool = false;
+
+    fn subjects(&self) -> Vec<Subject> {
+        self.partitions.iter().map(Subject::partition).collect()
+    }
+
+    fn sentence(&self) -> String {
+        format!(
+            "Writes with acks=all to {} time out, because they wait for {}.",
+            name_partitions(&self.partitions),
+            name_nodes("broker", &self.missing)
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(format!("Bring {} back, or restore the controller.", name_nodes("broker", &self.missing)))
+    }
+
+    fn impact(&self) -> Option<Impact> {
+        Some(Impact::AcknowledgedWrites(self.partitions.clone()))
+    }
+
+    fn disrupts(&self) -> Vec<Component> {
+        writes(&self.partitions).collect()
     }
 
     fn explained_by(&self) -> Vec<Component> {
@@ -78,6 +126,10 @@ impl Finding for UnderMinIsr {
 
     fn remedy(&self) -> Remedy {
         bring_back(&self.missing)
+    }
+
+    fn impact(&self) -> Option<Impact> {
+        Some(Impact::AcknowledgedWrites(self.partitions.clone()))
     }
 
     fn disrupts(&self) -> Vec<Component> {
@@ -256,21 +308,6 @@ fn bring_back(missing: &[NodeId]) -> Remedy {
 
 fn wait_for_moves() -> Command {
     Command::new("partition status").flag("--wait")
-}
-
-/// Such as `orders-0`, or `12 partitions of orders, payments`.
-fn name_partitions(partitions: &[TopicPartition]) -> String {
-    match partitions {
-        [only] => only.to_string(),
-        _ => format!("{} of {}", plural(partitions.len(), "partition"), abbreviate(&topics_of(partitions))),
-    }
-}
-
-/// The partitions of a topic must be adjacent.
-fn topics_of(partitions: &[TopicPartition]) -> Vec<Arc<str>> {
-    let mut topics = Vec::from_iter(partitions.iter().map(|name| Arc::clone(&name.topic)));
-    topics.dedup();
-    topics
 }
 
 fn writes(partitions: &[TopicPartition]) -> impl Iterator<Item = Component> {

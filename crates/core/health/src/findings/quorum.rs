@@ -6,6 +6,7 @@ use ottla_text::shell::Command;
 use super::names::name_nodes;
 use crate::component::Component;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -73,7 +74,9 @@ impl Finding for NoController {
 
     fn sentence(&self) -> String {
         if self.isolated.is_empty() {
-            "No active controller responds, so failed leaders are not replaced.".to_owned()
+            "No active controller responds, so failed leaders are not replaced. Leaders and ISRs are only the last \
+             known ones."
+                .to_owned()
         } else {
             format!("{} cannot reach an active controller.", name_nodes("Node", &self.isolated))
         }
@@ -96,6 +99,10 @@ impl Finding for NoController {
             Some(recovery) => recovery.add_to(start),
             None => start,
         }
+    }
+
+    fn impact(&self) -> Option<Impact> {
+        self.isolated.is_empty().then_some(Impact::AdminChanges)
     }
 
     fn disrupts(&self) -> Vec<Component> {

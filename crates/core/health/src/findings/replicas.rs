@@ -9,6 +9,7 @@ use ottla_text::shell::Command;
 use super::names::{Replica, clause, name_nodes};
 use crate::component::Component;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -133,6 +134,10 @@ impl Finding for OfflineReplicas {
         Severity::failing_if(self.is_leader)
     }
 
+    fn impact(&self) -> Option<Impact> {
+        self.is_leader.then(|| Impact::ReadsAndWrites(vec![self.replica.name.clone()]))
+    }
+
     fn disrupts(&self) -> Vec<Component> {
         vec![self.replica.component()]
     }
@@ -238,6 +243,10 @@ impl Finding for FailedCoordinators {
             .option("--partition", name.partition)
             .option("--to", brokers);
         remedy.then_run("Or let another replica lead, which may be able to read them:", reorder)
+    }
+
+    fn impact(&self) -> Option<Impact> {
+        Some(Impact::ReadsAndWrites(vec![self.replica.name.clone()]))
     }
 
     fn explained_by(&self) -> Vec<Component> {

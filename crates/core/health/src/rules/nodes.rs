@@ -53,7 +53,7 @@ fn fenced_broker(snapshot: &Snapshot, node: NodeId, liveness: Liveness) -> Probl
     targets.retain(|other| snapshot.status(*other).is_last_resort());
 
     let mut has_replicas = false;
-    let mut is_replaceable = true;
+    let mut is_replaceable = snapshot.quorum != Quorum::Leaderless;
     for partition in snapshot.partitions.iter().filter(|partition| partition.replicas.contains(&node)) {
         has_replicas = true;
         is_replaceable &= partition.leader.is_some() && targets.iter().any(|other| !partition.replicas.contains(other));
@@ -84,7 +84,10 @@ fn check_log_dir(snapshot: &Snapshot, node: NodeId, log_dir: &LogDir) -> Option<
 }
 
 fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
-    let silent = snapshot.brokers_with(Liveness::Unresponsive);
+    // The controller may have fenced some of the missing voters before it lost its majority.
+    let mut silent = [Liveness::Unresponsive, Liveness::Down].map(|liveness| snapshot.brokers_with(liveness)).concat();
+    silent.sort();
+
     if snapshot.quorum == Quorum::Leaderless {
         return Some(Problem::new(NoController { isolated: Vec::new(), silent, recovery: quorum_recovery(snapshot) }));
     }

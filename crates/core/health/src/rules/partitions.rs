@@ -1,6 +1,6 @@
 //! The rules for leaders, ISRs and replication factors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
@@ -9,9 +9,11 @@ use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::partitions::{
-    AtMinIsr, MisplacedLeaders, OfflinePartitions, Reassignments, SlowMoves, UnderMinIsr, UnderReplicated,
+    AtMinIsr, BlockedPartitions, MisplacedLeaders, OfflinePartitions, Reassignments, SlowMoves, UnderMinIsr,
+    UnderReplicated,
 };
 use crate::findings::redundancy::{MinIsrTooHigh, OldDefaults, TooFewReplicas};
+use crate::outage::{Availability, Outage};
 use crate::problem::Problem;
 use crate::snapshot::{Partition, Snapshot};
 
@@ -19,6 +21,7 @@ use crate::snapshot::{Partition, Snapshot};
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Condition {
     Offline { missing: Vec<NodeId> },
+    Blocked { missing: Vec<NodeId> },
     UnderMinIsr { missing: Vec<NodeId> },
     UnderReplicated { missing: Vec<NodeId> },
     AtMinIsr { missing: Vec<NodeId> },
@@ -26,21 +29,22 @@ enum Condition {
     Moving,
 }
 
+impl Condition {
+    const fn stops_writes(&self) -> bool {
+        matches!(self, Self::Offline { .. } | Self::Blocked { .. } | Self::UnderMinIsr { .. })
+    }
+}
+
 pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     // A sentence names only the first few topics, which should be the user's own.
     let mut partitions = Vec::from_iter(&snapshot.partitions);
     partitions.sort_by_key(|partition| (partition.name.topic.starts_with('_'), &partition.name));
 
-    let mut by_condition = BTreeMap::<Condition, Vec<TopicPartition>>::new();
-    for partition in &partitions {
-        for condition in conditions(snapshot, partition) {
-            by_condition.entry(condition).or_default().push(partition.name.clone());
-        }
-    }
-
-    for (condition, partitions) in by_condition {
+    let outage = Outage::of(snapshot);
+    for (condition, partitions) in group_by_condition(snapshot, &outage, &partitions) {
         problems.push(match condition {
             Condition::Offline { missing } => Problem::new(OfflinePartitions { partitions, missing }),
+            Condition::Blocked { missing } => Problem::new(BlockedPartitions { partitions, missing }),
             Condition::UnderMinIsr { missing } => Problem::new(UnderMinIsr { partitions, missing }),
             Condition::UnderReplicated { missing } => Problem::new(UnderReplicated { partitions, missing }),
             Condition::AtMinIsr { missing } => Problem::new(AtMinIsr { partitions, missing }),
@@ -50,12 +54,38 @@ pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     }
 
     check_throttles(snapshot, problems);
-    if snapshot.brokers.len() > 1 {
+    if snapshot.brokers.len() > 1 && !outage.has_stale_metadata() {
         check_redundancy(snapshot, &partitions, problems);
     }
     if snapshot.has_old_defaults {
         problems.push(Problem::new(OldDefaults));
     }
+}
+
+fn group_by_condition(
+    snapshot: &Snapshot,
+    outage: &Outage,
+    partitions: &[&Partition],
+) -> BTreeMap<Condition, Vec<TopicPartition>> {
+    let mut by_condition = BTreeMap::<Condition, Vec<TopicPartition>>::new();
+    let mut stopped_topics = BTreeSet::new();
+    for partition in partitions {
+        for condition in conditions(snapshot, outage, partition) {
+            if condition.stops_writes() {
+                stopped_topics.insert(&partition.name.topic);
+            }
+            by_condition.entry(condition).or_default().push(partition.name.clone());
+        }
+    }
+
+    // No problem says that a further loss would stop the writes to a topic, once they have stopped.
+    for (condition, names) in &mut by_condition {
+        if matches!(condition, Condition::AtMinIsr { .. }) {
+            names.retain(|name| !stopped_topics.contains(&name.topic));
+        }
+    }
+    by_condition.retain(|_, names| !names.is_empty());
+    by_condition
 }
 
 /// Reports one problem for the throttle of self-healing, and one for the operator's.
@@ -69,21 +99,21 @@ fn check_throttles(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     }
 }
 
-fn conditions(snapshot: &Snapshot, partition: &Partition) -> Vec<Condition> {
-    let mut found = Vec::new();
-    let replication = partition.replication();
+fn conditions(snapshot: &Snapshot, outage: &Outage, partition: &Partition) -> Vec<Condition> {
+    let availability = outage.availability(partition.leader, &partition.isr);
+    let mut found = Vec::from_iter(failure(snapshot, outage, partition, availability));
 
-    if partition.leader.is_none() {
-        found.push(Condition::Offline { missing: awaited_replicas(snapshot, partition) });
+    // The other conditions describe the leader and the ISR, of which stale metadata says nothing certain.
+    if outage.has_stale_metadata() {
+        return found;
     }
+
+    let replication = partition.replication();
     if replication.is_under_replicated() {
         found.push(Condition::UnderReplicated { missing: partition.missing_replicas() });
-    }
 
-    if let Some(min_isr) = partition.min_isr {
-        if replication.is_under_min_isr(min_isr) {
-            found.push(Condition::UnderMinIsr { missing: partition.missing_replicas() });
-        } else if replication.is_under_replicated() && replication.is_at_min_isr(min_isr) {
+        let is_at_min_isr = partition.min_isr.is_some_and(|min_isr| replication.is_at_min_isr(min_isr));
+        if is_at_min_isr && availability == Availability::Served {
             found.push(Condition::AtMinIsr { missing: partition.missing_replicas() });
         }
     }
@@ -94,6 +124,29 @@ fn conditions(snapshot: &Snapshot, partition: &Partition) -> Vec<Condition> {
         found.push(Condition::MisplacedLeader);
     }
     found
+}
+
+/// Returns why the partition accepts no writes with `acks=all`.
+fn failure(
+    snapshot: &Snapshot,
+    outage: &Outage,
+    partition: &Partition,
+    availability: Availability,
+) -> Option<Condition> {
+    match availability {
+        Availability::Offline => Some(Condition::Offline { missing: awaited_replicas(snapshot, partition) }),
+        Availability::Blocked => {
+            let mut missing =
+                Vec::from_iter(partition.isr.iter().copied().filter(|node| outage.is_unresponsive(*node)));
+            missing.sort();
+            Some(Condition::Blocked { missing })
+        }
+        // Even a stale ISR is the one that the leader enforces.
+        Availability::FailingOver | Availability::Served => {
+            let is_rejecting = partition.replication().is_under_min_isr(partition.min_isr?);
+            is_rejecting.then(|| Condition::UnderMinIsr { missing: partition.missing_replicas() })
+        }
+    }
 }
 
 /// Returns the replicas of an offline partition whose brokers are down, or all replicas if none is.

@@ -11,7 +11,7 @@ use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, Timestamp};
 
 use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};
-use crate::{Health, Kind, Problem, Severity, Status, Subject, rules};
+use crate::{Area, Health, Kind, Problem, Severity, Status, Subject, rules};
 
 const GIB: u64 = 1 << 30;
 
@@ -353,6 +353,52 @@ fn a_lost_quorum_is_one_problem() {
     let cluster = cluster.report(3, NodeProblem::NoController);
     assert_eq!((cluster.causes(), cluster.health().status), (vec![Kind::NoController], Status::Failing));
     assert!(cluster.only(Kind::NoController).remedy.to_string().contains("nodes 1 and 2"));
+}
+
+/// The controller may have fenced one of the two dead nodes before the other died.
+#[test]
+fn without_a_controller_the_failing_partitions_are_named_and_no_stale_isr_is_a_fact() {
+    for fenced in [None, Some(3)] {
+        let mut cluster = orders().partition("orders", &[2, 3, 1], 2).partition("local", &[1], 1);
+        cluster = cluster.liveness(2, Liveness::Unresponsive).liveness(3, Liveness::Unresponsive);
+        if let Some(id) = fenced {
+            cluster = cluster.kill(id);
+        }
+        cluster.0.quorum = Quorum::Leaderless;
+
+        let health = cluster.health();
+        let records = "Applications cannot read or write orders-1, and cannot write to orders-0 with acks=all.";
+        assert_eq!(health.impact, [records, "Topics, configs, users and ACLs cannot be changed."]);
+        assert_eq!(health.problems[0].kind, Kind::NoController);
+        assert!(health.problems[0].remedy.to_string().contains("nodes 2 and 3"));
+
+        let of_partitions = health.all().filter(|problem| problem.area == Area::Partitions);
+        let kinds = Vec::from_iter(of_partitions.map(|problem| problem.kind));
+        assert_eq!(kinds, [Kind::OfflinePartitions, Kind::BlockedPartitions]);
+        assert!(health.all().all(|problem| !problem.sentence.contains("would")), "{health:#?}");
+    }
+}
+
+#[test]
+fn writes_that_have_stopped_are_not_called_at_risk() {
+    let cluster = orders().isr(&[1, 2]).partition("orders", &[1, 2, 3], 2).isr(&[1]);
+    assert!(!cluster.kinds().contains(&Kind::AtMinIsr));
+    assert_eq!(cluster.health().impact, ["Applications cannot write to orders-1 with acks=all."]);
+
+    let failing_over = orders().kill(3).liveness(2, Liveness::Unresponsive);
+    assert!(!failing_over.kinds().contains(&Kind::AtMinIsr));
+}
+
+#[test]
+fn the_impact_names_what_applications_do_and_not_the_internal_topics() {
+    assert_eq!(orders().kill(3).health().impact, [""; 0]);
+
+    let cluster = orders().partition("__consumer_offsets", &[3], 1).partition("_schemas", &[3], 1);
+    let expected = [
+        "Applications cannot read or write 2 partitions of single, _schemas.",
+        "Some groups cannot rebalance or commit offsets.",
+    ];
+    assert_eq!(cluster.partition("single", &[3], 1).kill(3).health().impact, expected);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use ottla_protocol::messages::alter_partition_reassignments_request::{Reassignab
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::cluster::{create_topic, join, join_as, start_first_node};
+use crate::cluster::{create_topic, join, join_as, join_as_broker, start_first_node};
 use crate::members::SoleMember;
 use crate::testkit::{
     CSRF, Client, Console, Node, Process, TempDir, batch, command, exit, free_port, item, problem_kinds, proxy, retry,
@@ -199,6 +199,43 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
         let subjects = Vec::from_iter(silent.map(|problem| &problem["subjects"]));
         assert_eq!(subjects, [&json!([{ "type": "node", "node": 1 }])]);
     }
+}
+
+#[test]
+fn without_a_controller_the_pages_and_the_commands_agree_on_what_fails() {
+    let dir = TempDir::new("console");
+    let first = start_first_node(&dir);
+    let second = join_as_broker(&first, &dir, "2");
+    let mut client = Client::connect(second.kafka);
+    let console = Console(second.http);
+    for (topic, replicas) in [("offline", &[1, 2][..]), ("blocked", &[2, 1]), ("served", &[2])] {
+        create_topic(&mut client, topic, replicas);
+        console.until(&format!("topic?name={topic}"), |it| it["offsets"] == 0);
+    }
+    first.kill();
+
+    let impact = "Applications cannot read or write offline-0, and cannot write to blocked-0 with acks=all.";
+    let overview = console.until("overview", |it| it["health"]["impact"][0] == impact);
+    assert_eq!([0, 1].map(|index| &overview["affected"][index]["state"]), ["offline", "unresponsive"]);
+    assert_eq!((&overview["offline_partitions"], &overview["is_stale"]), (&json!(1), &json!(true)));
+    assert!(!overview["health"].to_string().contains("would"), "{overview}");
+
+    let bootstrap = second.kafka.to_string();
+    let health = command(&["cluster", "health", "-b", &bootstrap]).output().unwrap();
+    assert!(health.stdout.starts_with(impact.as_bytes()), "{health:?}");
+
+    std::thread::scope(|scope| {
+        for (topic, state) in [("offline", "offline"), ("blocked", "unresponsive"), ("served", "unknown")] {
+            let bootstrap = &bootstrap;
+            scope.spawn(move || {
+                let printed = run_json(&["topic", "describe", topic, "-b", bootstrap]).1[0].take();
+                for shown in [printed, console.get(&format!("topic?name={topic}"))] {
+                    assert!(shown["partitions"][0]["state"] == state && shown["is_stale"] == true, "{shown}");
+                }
+            });
+        }
+    });
+    assert_eq!(client.produce("served", batch(&["a"])).unwrap(), Ok(0));
 }
 
 #[test]
