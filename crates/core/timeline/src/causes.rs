@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use ottla_protocol::extension::event::{Id, Level, Record, RecordKey, Trigger};
 
 use crate::index::{Index, SKEW_MS};
+use crate::planned::{begins_maintenance, ends_maintenance};
 
 /// The longest time that one operation of the controller takes, including an election.
 const OPERATION_MS: i64 = 60_000;
@@ -45,6 +46,8 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
             seen_ms.retain(|(on, _), _| *on != Id::Broker(*node));
         } else if record.kind == "broker.stopping" {
             seen_ms.insert((record.on.clone(), "broker.stopping"), time_ms);
+        } else if let Some(node) = displaced_leader(&record) {
+            seen_ms.remove(&(Id::Broker(node), "leader.preferred"));
         }
 
         if let Some((on, kind, level)) = implied_event(&record) {
@@ -65,6 +68,15 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
     }
 
     all
+}
+
+/// Returns the broker from which an election has taken a leadership, unless it was only returned to its preferred
+/// replica.
+fn displaced_leader(record: &Record) -> Option<i32> {
+    if record.kind != "leader.elected" || record.trigger == Some(Trigger::LeaderRebalance) {
+        return None;
+    }
+    record.node("from")
 }
 
 fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
@@ -99,10 +111,7 @@ impl Index<'_> {
             "broker.fenced" | "ctrl.elected" => self.node_change_cause(at),
             "leader.elected" | "part.offline" | "isr.shrunk" | "isr.expanded" => self.partition_change_cause(at),
             "broker.unfenced" => known(self.last_if(at, &record.on, "broker.started", &["broker.unfenced"])),
-            "leader.preferred" => {
-                let returned = self.last(at, &record.on, &["broker.unfenced", "stall.ended"], |_| true);
-                guessed(returned.filter(|it| self.distance_ms(at, *it) <= RETURN_MS))
-            }
+            "leader.preferred" => guessed(self.return_to_service(at)),
             "reassignment.started" | "reassignment.finished" if record.trigger == Some(Trigger::SelfHealing) => {
                 known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, is_local))
             }
@@ -143,6 +152,44 @@ impl Index<'_> {
             "rebalance.finished" => known(self.last_if(at, &record.on, "rebalance.started", &["rebalance.finished"])),
             _ => None,
         }
+    }
+
+    /// Returns the event since which the subject may lead again. A return does not explain the leaderships that the
+    /// broker has lost after it.
+    fn return_to_service(&self, at: usize) -> Option<usize> {
+        let on = &self.records[at].on;
+        let Id::Broker(node) = *on else { return None };
+        let recovered = self.last(at, on, &["broker.unfenced", "stall.ended"], |_| true);
+        let returned = recovered.max(self.end_of_maintenance(at, node))?;
+        if self.distance_ms(at, returned) > RETURN_MS {
+            return None;
+        }
+
+        let is_displaced = self.records[returned..at].iter().any(|record| displaced_leader(record) == Some(node));
+        (!is_displaced).then_some(returned)
+    }
+
+    fn end_of_maintenance(&self, at: usize, node: i32) -> Option<usize> {
+        self.last(at, &Id::Cluster, &["config.changed"], |record| ends_maintenance(record, node))
+    }
+
+    /// Returns the step of maintenance for which a client's request has moved a leadership.
+    fn maintenance_cause(&self, at: usize) -> Option<Cause> {
+        let record = &self.records[at];
+        if record.kind != "leader.elected" {
+            return None;
+        }
+
+        let from = record.node("from")?;
+        let is_start = |change: &Record| change.trigger == record.trigger && begins_maintenance(change, from);
+        if let Some(start) = self.closest(at, &Id::Cluster, "config.changed", SKEW_MS, is_start) {
+            return known(Some(start));
+        }
+
+        // The command that ends the maintenance then elects the preferred leaders.
+        let end = self.end_of_maintenance(at, record.node("to")?)?;
+        let is_same_user = self.records[end].requester()?.user == record.requester()?.user;
+        guessed((is_same_user && self.distance_ms(at, end) <= OPERATION_MS).then_some(end))
     }
 
     fn node_change_cause(&self, at: usize) -> Option<Cause> {
@@ -202,7 +249,7 @@ impl Index<'_> {
                 known(reported).or_else(|| guessed(self.replica_failure(at, node)))
             }
             Trigger::SelfHealing => known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, |_| true)),
-            Trigger::Request(_) => None,
+            Trigger::Request(_) => self.maintenance_cause(at),
         }
     }
 

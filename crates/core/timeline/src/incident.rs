@@ -13,7 +13,8 @@ use serde_json::Value;
 
 use crate::causes::{Cause, STALL_MS};
 use crate::index::Index;
-use crate::sentences::{sentence, summary};
+use crate::planned::same_passwords;
+use crate::sentences::{password_headline, sentence, summary};
 
 /// Similar events are folded if no longer pause lies between them.
 const PAUSE_MS: i64 = 60_000;
@@ -43,7 +44,7 @@ pub struct Incident {
     pub started_at_ms: i64,
     /// The time of the last event so far.
     pub ended_at_ms: i64,
-    /// Whether a broker was still fenced or stalled at the end of the requested range.
+    /// Whether a broker was still fenced or stalled, or the controller missing, at the end of the requested range.
     pub is_ongoing: bool,
     /// The highest level of the events.
     pub level: Level,
@@ -120,6 +121,10 @@ pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Ve
         {
             sets.join(at, previous);
         }
+    }
+
+    for (one, other) in same_passwords(index.records) {
+        sets.join(one, other);
     }
 
     let mut members = BTreeMap::<usize, Vec<usize>>::new();
@@ -225,7 +230,7 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
 
     let main = members.iter().copied().max_by_key(rank).expect("an incident has an event");
     let all: Vec<&Record> = members.iter().map(|at| &records[*at]).collect();
-    let (text, summary) = match rebalance_headline(&all) {
+    let (text, summary) = match rebalance_headline(&all).or_else(|| password_headline(&all)) {
         Some(text) => (text, summary(all.iter().copied())),
         None => (sentence(&records[main]), summary(members.iter().filter(|at| **at != main).map(|at| &records[*at]))),
     };
@@ -248,11 +253,22 @@ fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
     let is_followed_by = |kind: &&str| index.next(at, &record.on, kind, |_| true).is_some();
     match &*record.kind {
         "broker.fenced" => !OUTAGE_ENDS.iter().any(is_followed_by),
+        "ctrl.missing" => !index.records[at..].iter().any(|later| ends_lack_of_controller(later, record.key.node)),
         "stall.began" if record.node("follower").is_none() => {
             let ended = index.next(at, &record.on, "stall.ended", |it| it.text("type") == record.text("type"));
             let restarted = index.next(at, &Id::Controller(record.key.node), "ctrl.started", |_| true);
             ended.or(restarted).is_none() && !["broker.started", "broker.unregistered"].iter().any(is_followed_by)
         }
+        _ => false,
+    }
+}
+
+/// A node that has been cut off may never report again, but the controller then fences or removes it.
+fn ends_lack_of_controller(record: &Record, node: i32) -> bool {
+    let is_about_node = record.on == Id::Controller(node) || record.on == Id::Broker(node);
+    match &*record.kind {
+        "ctrl.elected" => true,
+        "ctrl.found" | "broker.fenced" | "broker.unfenced" | "broker.unregistered" | "voter.removed" => is_about_node,
         _ => false,
     }
 }

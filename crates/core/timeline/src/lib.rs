@@ -9,6 +9,7 @@
 //!
 //! - `history` has the records of one node.
 //! - `causes` links them. A cause that is not known is marked as a guess.
+//! - `planned` recognizes an operator's work, such as maintenance, in the changes of configs.
 //! - `incident` folds them, `sentences` describes them, and `timeline` is the result.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -17,6 +18,7 @@ mod causes;
 mod history;
 mod incident;
 mod index;
+mod planned;
 mod sentences;
 #[cfg(test)]
 mod tests;

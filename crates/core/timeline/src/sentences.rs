@@ -3,6 +3,8 @@
 use ottla_protocol::extension::event::{Id, Record, Requester, Trigger};
 use serde_json::Value;
 
+use crate::planned::{Work, users_of_passwords};
+
 /// The events that a summary counts, and its noun for them.
 const COUNTED: [(&[&str], &str); 17] = [
     (&["ctrl.elected"], "controller election"),
@@ -26,9 +28,50 @@ const COUNTED: [(&[&str], &str); 17] = [
 
 pub(crate) fn sentence(record: &Record) -> String {
     let words = Words(record);
-    let described = words.node_event().or_else(|| words.partition_event());
+    let described = Work::of(record).map(describe_work);
+    let described = described.or_else(|| words.node_event()).or_else(|| words.partition_event());
     let described = described.or_else(|| words.group_event()).or_else(|| words.change());
-    let text = described.unwrap_or_else(|| words.any_event());
+    with_actor(described.unwrap_or_else(|| words.any_event()), record)
+}
+
+/// Describes events that only set passwords, or only delete them, without their mechanisms.
+pub(crate) fn password_headline(records: &[&Record]) -> Option<String> {
+    let users = users_of_passwords(records)?;
+    let verb = if records[0].kind == "credential.set" { "set" } else { "deleted" };
+    let text = match Vec::from_iter(users)[..] {
+        [user] => format!("The password of {} was {verb}", quoted(user)),
+        ref users => format!("The passwords of {} users were {verb}", users.len()),
+    };
+    Some(with_actor(text, records[0]))
+}
+
+fn describe_work(work: Work) -> String {
+    let maintenance = |nodes: &[i32]| format!("maintenance of {}", name_nodes(nodes));
+    match work {
+        Work::Maintenance { began, ended } if ended.is_empty() => format!("The {} was started", maintenance(&began)),
+        Work::Maintenance { began, ended } if began.is_empty() => format!("The {} was ended", maintenance(&ended)),
+        Work::Maintenance { began, ended } => {
+            format!("The {} was ended and that of {} started", maintenance(&ended), name_nodes(&began))
+        }
+        Work::RemovalStarted(nodes) => format!("The removal of {} was started", name_nodes(&nodes)),
+        Work::RemovalCancelled(nodes) => format!("The removal of {} was cancelled", name_nodes(&nodes)),
+        Work::RemovalFinished(nodes) => format!("The removal of {} was finished", name_nodes(&nodes)),
+        Work::Cordon(node) => format!("Broker {node} was closed to new replicas"),
+        Work::Uncordon(node) => format!("Broker {node} was opened to new replicas"),
+        Work::Backup => "The backup was asked to catch up".to_owned(),
+        Work::Purge => "The purge of the backup was requested".to_owned(),
+        Work::AccessConfirmed => "The hold on access was ended".to_owned(),
+    }
+}
+
+/// Such as `node 3`, or `nodes 2, 3`.
+fn name_nodes(nodes: &[i32]) -> String {
+    let ids = Vec::from_iter(nodes.iter().map(i32::to_string)).join(", ");
+    if nodes.len() == 1 { format!("node {ids}") } else { format!("nodes {ids}") }
+}
+
+/// Appends who has made the change.
+fn with_actor(text: String, record: &Record) -> String {
     match record.requester() {
         // These requests create a topic that is missing.
         Some(requester) if ["Metadata", "FindCoordinator"].contains(&&*requester.api) => {

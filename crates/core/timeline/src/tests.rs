@@ -91,6 +91,92 @@ fn each_outage_is_one_incident_from_the_failure_to_the_return_of_the_leaders() {
 }
 
 #[test]
+fn maintenance_soon_after_an_outage_has_its_own_elections() {
+    let maintenance = |old, new| json!({"key": "ottla.maintenance.brokers", "old": old, "new": new});
+    for pause_ms in [1_000, 120_000] {
+        for trigger in [Trigger::LeaderRebalance, request("cli", 3)] {
+            let mut cluster = Cluster::default();
+            cluster.kill_and_restart();
+            cluster.now_ms += pause_ms;
+            cluster.add(1, "config.changed cluster", maintenance(None, Some("2")), request("cli", 1));
+            cluster.add(1, "leader.elected part:orders/0", json!({"from": 2, "to": 3}), request("cli", 1));
+            cluster.now_ms += 3_000;
+            cluster.add(1, "config.changed cluster", maintenance(Some("2"), None), request("cli", 2));
+            cluster.add(1, "leader.elected part:orders/0", json!({"from": 3, "to": 2}), trigger);
+
+            let expected = [
+                ("The maintenance of node 2 was ended by User:ann (cli at ::1)", "1 leader election"),
+                ("The maintenance of node 2 was started by User:ann (cli at ::1)", "1 leader election"),
+                ("The process of node 2 ended", "2 leader elections, 2 ISR changes, 1 restart"),
+            ];
+            assert_eq!(Vec::from_iter(cluster.incidents().iter().map(|it| (&*it.text, &*it.summary))), expected);
+        }
+    }
+}
+
+#[test]
+fn leaders_that_an_operator_has_moved_do_not_return_as_part_of_an_earlier_outage() {
+    let mut cluster = Cluster::default();
+    cluster.kill_and_restart();
+    let ended_at_ms = cluster.incidents()[0].ended_at_ms;
+
+    cluster.add(1, "leader.elected part:orders/0", json!({"from": 2, "to": 3}), request("cli", 1));
+    cluster.now_ms += 5_000;
+    cluster.add(1, "leader.elected part:orders/0", json!({"from": 3, "to": 2}), Trigger::LeaderRebalance);
+    assert_eq!(cluster.incidents().last().unwrap().ended_at_ms, ended_at_ms);
+}
+
+#[test]
+fn planned_work_is_named_without_its_config_and_found_by_its_node() {
+    for (on, key, old, new, expected) in [
+        ("cluster", "ottla.maintenance.brokers", "1", "1,3", "The maintenance of node 3 was started by"),
+        ("cluster", "ottla.decommissioning.brokers", "", "3", "The removal of node 3 was started by"),
+        ("cluster", "ottla.decommissioning.brokers", "3,4", "4", "The removal of node 3 was cancelled by"),
+        ("broker:3", "cordoned.log.dirs", "", "*", "Broker 3 was closed to new replicas by"),
+    ] {
+        let mut cluster = Cluster::default();
+        cluster.add(2, &format!("config.changed {on}"), json!({"key": key, "old": old, "new": new}), request("cli", 1));
+
+        let about = |node| cluster.read(usize::MAX, &Query { about: Some(Id::Broker(node)), ..Query::default() });
+        assert!(about(3).incidents[0].text.starts_with(expected), "{:?}", about(3));
+        assert_eq!(about(1).incidents, []);
+    }
+}
+
+#[test]
+fn each_change_of_passwords_is_one_incident_whatever_the_mechanisms() {
+    let many = Vec::from_iter((0..100).map(|number| format!("user-{number}")));
+    let mut cluster = Cluster::default();
+    let mut number = 0;
+    for users in [vec!["kim".to_owned()], vec!["kim".to_owned()], many] {
+        for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-512"] {
+            number += 1;
+            cluster.now_ms += 10;
+            for user in &users {
+                let fields = json!({"user": user, "mechanism": mechanism});
+                cluster.add(1, "credential.set cluster", fields, request("cli", number));
+            }
+        }
+    }
+
+    let one = "The password of kim was set by User:ann (cli at ::1)";
+    let expected = ["The passwords of 100 users were set by User:ann (cli at ::1)", one, one];
+    assert_eq!(Vec::from_iter(cluster.incidents().into_iter().map(|it| it.text)), expected);
+}
+
+#[test]
+fn the_lack_of_a_controller_is_ongoing_until_one_acts() {
+    for end in ["ctrl.found ctrl:1", "ctrl.elected ctrl:2", "broker.unfenced broker:1"] {
+        let mut cluster = Cluster::default();
+        cluster.add(1, "ctrl.missing ctrl:1", json!({}), None);
+        assert!(cluster.incidents()[0].is_ongoing);
+
+        cluster.add(2, end, json!({}), None);
+        assert!(cluster.incidents().iter().all(|incident| !incident.is_ongoing), "{end}");
+    }
+}
+
+#[test]
 fn the_restart_of_a_dedicated_controller_ends_its_graceful_shutdown() {
     // A successor knows of a kill, but not of a freeze.
     for trigger in [Some(Trigger::ProcessDied(7)), None] {

@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::causes::add_implied_events;
 use crate::incident::{Incident, fold};
 use crate::index::Index;
+use crate::planned::Work;
 
 /// What has happened in a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -67,7 +68,8 @@ fn involves(record: &Record, entity: &Id) -> bool {
     if let Id::Broker(node) = *entity {
         let is_named = |name: &str| record.node(name) == Some(node) || record.lists(name, node);
         let is_replica = matches!(record.on, Id::Partition(_)) && ["broker", "from", "to"].into_iter().any(is_named);
-        if is_replica || is_named("follower") || record.on == Id::Controller(node) {
+        let is_worked_on = Work::of(record).is_some_and(|work| work.involves(node));
+        if is_replica || is_worked_on || is_named("follower") || record.on == Id::Controller(node) {
             return true;
         }
     }
