@@ -143,7 +143,7 @@ async fn describe(cx: &Context, client_id: &str) -> Result<Report> {
 
     let mut report = Report::new("Client", &listing.items).with_warnings(&listing.warnings);
     for client in &listing.items {
-        report = report.fields(fields(client));
+        report = report.fields(fields(client)).text(client.ottla_purpose.unwrap_or_default());
         report = report.table(writes_table(client)).table(reads_table(client)).table(errors_table(client));
 
         for finding in &client.findings {
@@ -226,7 +226,8 @@ fn errors_table(client: &Client) -> Table {
 }
 
 fn state(client: &Client) -> Cell {
-    if client.connections > 0 { Cell::from("connected").good() } else { "left".into() }
+    let state = if client.connections > 0 { Cell::from("connected").good() } else { "left".into() };
+    if client.ottla_purpose.is_some() { state.annotated("Ottla's") } else { state }
 }
 
 fn findings(client: &Client) -> Cell {

@@ -5,6 +5,7 @@ use std::ops::Deref;
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_health::own::{SAMPLE_PREFIX, client_purpose};
 use ottla_health::{Kind, Problem, Severity, Subject, attribute_to_hold, group_by_cause, rules};
 use ottla_protocol::extension::report::{ClientsRequest, EventsRequest};
 pub use ottla_timeline::{Category, Id, Incident, Level, Query as EventQuery, Timeline, TimelineEvent};
@@ -42,6 +43,8 @@ pub struct Client {
     activity: ottla_usage::Client,
     /// Its problems and risky settings, most urgent first. It is their only subject.
     pub findings: Vec<Problem>,
+    /// What the client is for, if its id is one of Ottla's own.
+    pub ottla_purpose: Option<&'static str>,
 }
 
 impl Deref for Client {
@@ -88,7 +91,7 @@ pub async fn clients(admin: &Admin, query: &ClientQuery, flags: &str) -> Result<
     }
 
     let mut clients = merge(clients);
-    clients.retain(|client| query.matches(client));
+    clients.retain(|client| query.matches(client) && !is_left_by_sample(client));
     let mut problems = rules::of_clients(&clients, &failed_logins);
     if problems.iter().any(|problem| problem.kind == Kind::DeniedAccess) && is_access_on_hold(admin).await {
         attribute_to_hold(&mut problems);
@@ -100,6 +103,11 @@ pub async fn clients(admin: &Admin, query: &ClientQuery, flags: &str) -> Result<
     let items = with_findings(clients, &problems);
     problems.retain(|problem| problem.severity > Severity::Notice);
     Ok(ClientListing { is_available: true, items, problems, tracked_since_ms, warnings })
+}
+
+/// The brokers remember a client that has left, but the removal of the sample traffic should leave nothing behind.
+fn is_left_by_sample(client: &ottla_usage::Client) -> bool {
+    client.connections == 0 && client.client_id.starts_with(SAMPLE_PREFIX)
 }
 
 fn with_findings(clients: Vec<ottla_usage::Client>, problems: &[Problem]) -> Vec<Client> {
@@ -116,7 +124,8 @@ fn with_findings(clients: Vec<ottla_usage::Client>, problems: &[Problem]) -> Vec
     let mut judged = Vec::new();
     for activity in clients {
         let subject = Subject::Client { user: activity.user.clone(), client_id: activity.client_id.clone() };
-        judged.push(Client { activity, findings: by_subject.remove(&subject).unwrap_or_default() });
+        let ottla_purpose = client_purpose(&activity.client_id);
+        judged.push(Client { activity, findings: by_subject.remove(&subject).unwrap_or_default(), ottla_purpose });
     }
     judged
 }

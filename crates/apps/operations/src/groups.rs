@@ -3,6 +3,7 @@
 use futures_util::future::{join, try_join};
 use ottla_client::admin::{GroupDescription, GroupType, Results};
 use ottla_client::{Admin, ErrorCode, Result, Target, TopicPartition};
+use ottla_health::own::OwnGroup;
 pub use ottla_lag::Offsets;
 use ottla_protocol::messages::OffsetDeleteRequest;
 use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
@@ -28,6 +29,8 @@ pub struct GroupSummary {
     pub state: Option<String>,
     /// The broker that coordinates the group.
     pub coordinator: i32,
+    /// What the group is for, if it is one of Ottla's own.
+    pub ottla_purpose: Option<String>,
 }
 
 impl GroupSummary {
@@ -48,6 +51,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     let (lists, metadata) = try_join(admin.list_groups(), admin.metadata()).await?;
     let Listing { items, warnings } = Listing::from_coordinators(lists, &metadata, OFFSETS_TOPIC)?;
     let items = items.into_iter().map(|(coordinator, listing)| GroupSummary {
+        ottla_purpose: OwnGroup::of(&listing.id).map(OwnGroup::purpose),
         group: listing.id,
         group_type: listing.group_type,
         protocol_type: listing.protocol_type,

@@ -7,6 +7,7 @@
 //! - [`Kind`] lists them.
 //! - [`rules`] turns facts into problems.
 //! - [`Health`] groups the problems by their cause, and gives the overall status and its `impact` on applications.
+//! - [`own`] tells Ottla's own groups and clients from those of applications.
 //! - [`Outage`] decides whether a partition serves clients, and whether the metadata is current.
 #![warn(missing_docs)]
 
@@ -17,6 +18,7 @@ mod health;
 mod impact;
 mod kind;
 mod outage;
+pub mod own;
 mod problem;
 mod remedy;
 pub mod rules;

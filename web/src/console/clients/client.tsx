@@ -4,6 +4,7 @@ import { ago, compact, dateTime, timeSpan } from "../format";
 import { url } from "../router";
 import { Missing } from "../ui/loaded";
 import { Name } from "../ui/name";
+import { OwnNotice } from "../ui/own";
 import { Empty, Page, Section, Stats } from "../ui/page";
 import { ProblemList } from "../ui/problem";
 import { Table, type Column } from "../ui/table";
@@ -36,6 +37,7 @@ function Details(client: Client) {
   const { connections, last_throttled_ms, throttled_requests } = client;
   return (
     <>
+      <OwnNotice {...client} />
       {client.is_truncated && (
         <Missing reasons={["this client has more topics, addresses or errors than a broker keeps"]} />
       )}

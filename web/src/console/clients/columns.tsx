@@ -4,13 +4,19 @@ import type { Client, ClientError, ConsumedTopic, ProducedTopic } from "../api/s
 import { ago, byteRate, bytes, compact } from "../format";
 import { numberColumn, secondary, textColumn } from "../ui/columns";
 import { Name } from "../ui/name";
+import { OwnTag } from "../ui/own";
 import type { Column } from "../ui/table";
 import { clientHref, clientName, userName } from "./model";
 
 export const CLIENT_COLUMNS: Column<{ client: Client }>[] = [
   {
     name: "Client id",
-    cell: ({ client }) => <Name name={clientName(client)} href={clientHref(client)} />,
+    cell: ({ client }) => (
+      <>
+        <Name name={clientName(client)} href={clientHref(client)} />
+        <OwnTag {...client} />
+      </>
+    ),
     sortBy: ({ client }) => client.client_id,
   },
   ...secondary<{ client: Client }>(textColumn("User", 112, ({ client }) => userName(client))),

@@ -1,10 +1,14 @@
 import type { Body } from "../api/client";
+import type { Group } from "../api/schema";
 import { navigate } from "../router";
 import { listPartitions } from "../topics/partition-list";
 import { ChangeDialog } from "../ui/change";
+import { OwnNotice } from "../ui/own";
 
 /** Deletes a group without members, and returns to the list. */
-export function DeleteGroup({ id, isShare }: { id: string; isShare: boolean }) {
+export function DeleteGroup({ group }: { group: Group }) {
+  const { id } = group;
+  const isShare = group.group_type === "share";
   return (
     <ChangeDialog<Record<string, number[]>>
       title="Delete the group"
@@ -20,6 +24,8 @@ export function DeleteGroup({ id, isShare }: { id: string; isShare: boolean }) {
       )}
       done={() => `Deleted the group ${id}.`}
       onApplied={() => navigate("groups")}
-    />
+    >
+      <OwnNotice {...group} />
+    </ChangeDialog>
   );
 }

@@ -6,6 +6,7 @@ import { EventSearch } from "../events/search";
 import { url } from "../router";
 import { ChangeButton } from "../ui/change";
 import { Loaded } from "../ui/loaded";
+import { OwnNotice } from "../ui/own";
 import { NotFound, Page, Tabs } from "../ui/page";
 import { DeadLetters } from "./dead-letters";
 import { DeleteGroup } from "./delete";
@@ -49,13 +50,14 @@ export function GroupPage({ id, tab }: { id: string; tab: string }) {
         data && (
           <>
             <ResetButtons group={data} />
-            <ChangeButton appearance="danger" dialog={<DeleteGroup id={id} isShare={data.group_type === "share"} />}>
+            <ChangeButton appearance="danger" dialog={<DeleteGroup group={data} />}>
               Delete group
             </ChangeButton>
           </>
         )
       }
     >
+      {data && <OwnNotice {...data} />}
       <Tabs base={url`groups/${id}`} tabs={data?.group_type === "share" ? SHARE_TABS : TABS} current={tab} />
       {View ? <Loaded resource={resource}>{(group) => <View group={group} />}</Loaded> : <NotFound />}
     </Page>

@@ -6,11 +6,21 @@ import { url } from "../router";
 import { topicsColumn } from "../topics/topics-column";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
+import { OwnTag } from "../ui/own";
 import { Table, type Column } from "../ui/table";
 import { GroupVerdict, byUrgency, describeVerdict, totalLag } from "./verdict";
 
 const COLUMNS: Column<GroupRow>[] = [
-  { name: "Group", cell: ({ id }) => <Name name={id} href={url`groups/${id}`} />, sortBy: ({ id }) => id },
+  {
+    name: "Group",
+    cell: (group) => (
+      <>
+        <Name name={group.id} href={url`groups/${group.id}`} />
+        <OwnTag {...group} />
+      </>
+    ),
+    sortBy: ({ id }) => id,
+  },
   {
     name: "Type",
     width: 100,

@@ -4,6 +4,7 @@ use clap::Args;
 use ottla_client::admin::{GroupType, MemberDescription};
 use ottla_client::{NodeId, Offset};
 use ottla_health::Severity;
+use ottla_health::own::OwnGroup;
 use ottla_health::rules::{Unobserved, of_retention};
 use ottla_operations::lag::{Delivery, GroupLag, LagClient, PartitionLag, Trend, Verdict, holder_name};
 use ottla_operations::shell::Command;
@@ -163,6 +164,7 @@ fn details(lag: &GroupLag, cx: &Context) -> Report {
     ];
 
     let report = Report::new("GroupLag", [json::group(lag)]).fields(fields);
+    let report = report.text(OwnGroup::of(&group.id).map(OwnGroup::purpose).unwrap_or_default());
     let members = group.members.iter();
     let report = match group.group_type {
         GroupType::Share => with_share_partitions(report, lag),

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use ottla_client::ErrorCode;
 use ottla_client::admin::GroupDescription;
+use ottla_health::own::OwnGroup;
 use ottla_operations::groups;
 use serde_json::json;
 
@@ -85,10 +86,11 @@ async fn list(cx: &Context) -> Result<Report> {
     let groups = groups::list(&cx.responsive_admin().await?).await?;
     let rows = groups.items.iter().map(|group| {
         let state = group.state.as_deref().map(state).into();
+        let group_type = Cell::from(&group.group_type);
         [
             (&group.group).into(),
             state,
-            (&group.group_type).into(),
+            if group.ottla_purpose.is_some() { group_type.annotated("Ottla's") } else { group_type },
             (&group.protocol_type).into(),
             group.coordinator.into(),
         ]
@@ -126,6 +128,11 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
     let table = Table::new(["GROUP", "TOPICS"], topics.map(|(id, topics)| [id.into(), topics.map(Cell::list).into()]));
     cx.print(&Report::new("DeletedGroup", items).table(table))?;
+    for id in &ids {
+        if let Some(own) = OwnGroup::of(id) {
+            cx.warn(format!("the group {id} is Ottla's own. {}", own.purpose()));
+        }
+    }
 
     if !args
         .confirm

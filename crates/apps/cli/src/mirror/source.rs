@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use ottla_client::Admin;
+use ottla_health::own::MIRROR_CLIENT_ID;
 use ottla_mirror::Status;
 use ottla_operations::registry::{Location, Registry};
 
@@ -12,9 +13,6 @@ use crate::connection::{ClientKind, Connection, parse_bootstrap, parse_registry}
 use crate::context::Context;
 use crate::endpoints::RegistryArgs;
 use crate::error::{Error, Result};
-
-/// Names the mirror in the source's logs and quotas.
-const CLIENT_ID: &str = "ottla-mirror";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Source")]
@@ -61,7 +59,7 @@ impl Source {
     /// Returns a client that connects in the background.
     pub(super) fn admin(&self, cx: &Context) -> Result<Admin> {
         let properties = self.connection.properties_for(ClientKind::Admin, cx.timeout());
-        Ok(Admin::builder("").client_id(CLIENT_ID).set_all(properties).build()?)
+        Ok(Admin::builder("").client_id(MIRROR_CLIENT_ID).set_all(properties).build()?)
     }
 
     /// Fails unless the source can be reached, and accepts the credentials.

@@ -10,6 +10,7 @@ use ottla_text::{abbreviate, plural};
 
 use crate::component::Component;
 use crate::finding::Finding;
+use crate::own::OwnGroup;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -232,11 +233,20 @@ impl Finding for UnreadDeletions {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise(
-            "Let the members consume and commit the remaining records, or delete the group if it is no longer used. \
-             To prevent this, raise the retention, or have the group in the topic's ottla.retention.hold.groups and \
-             room on the disks.",
-        )
+        const PREVENTION: &str = "To prevent this, raise the retention, or have the group in the topic's \
+                                  ottla.retention.hold.groups and room on the disks.";
+
+        match OwnGroup::of(self.behind.group()) {
+            None => Remedy::advise(format!(
+                "Let the members consume and commit the remaining records, or delete the group if it is no longer \
+                 used. {PREVENTION}"
+            )),
+            Some(OwnGroup::Redrive(group)) => Remedy::run(
+                format!("They were dead letters of group {group}. {PREVENTION} Continue at the oldest that is left:"),
+                self.behind.seek("@earliest"),
+            ),
+            Some(sample @ OwnGroup::Sample) => Remedy::advise(sample.purpose()),
+        }
     }
 
     fn severity(&self) -> Severity {

@@ -9,6 +9,7 @@ use ottla_text::shell::Command;
 use ottla_text::{abbreviate, format_bytes, format_count, format_duration, plural};
 
 use crate::finding::Finding;
+use crate::own::OwnGroup;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
@@ -110,10 +111,18 @@ impl Finding for ExpiringRecords {
             let explain = Command::new("group explain").arg(&self.group);
             return remedy.then_run("Have the group catch up. This shows why it is behind:", explain);
         }
-        remedy.then("Start its consumers.").then_run(
-            "If the group is no longer used, delete it instead:",
-            Command::new("group delete").arg(&self.group),
-        )
+
+        match OwnGroup::of(&self.group) {
+            None => remedy.then("Start its consumers.").then_run(
+                "If the group is no longer used, delete it instead:",
+                Command::new("group delete").arg(&self.group),
+            ),
+            Some(OwnGroup::Redrive(group)) => remedy.then_run(
+                format!("These records are dead letters of group {group}. Fix their cause, and send them back:"),
+                Command::new("group dead-letters redrive").arg(group).option("--topic", &self.partitions[0].topic),
+            ),
+            Some(sample @ OwnGroup::Sample) => Remedy::advise(sample.purpose()),
+        }
     }
 
     fn severity(&self) -> Severity {

@@ -19,6 +19,7 @@ use crate::findings::requests::{
     DuplicateInstanceIds, IncompatibleAssignors, MissingTopics, OutOfRange, RejectedRequests, RemovedFromGroup,
 };
 use crate::findings::writes::{BlockedWrites, ExpiredTimestamps, FencedProducers, RejectedRecords};
+use crate::own::SAMPLE_PREFIX;
 use crate::problem::Problem;
 
 /// How long a failure counts without a sign of recovery. That outlasts the five minutes after which clients refresh
@@ -81,8 +82,7 @@ struct Affected {
 
 pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
     let mut by_cause = BTreeMap::<(&str, Cause), Affected>::new();
-    // The console looks up whatever its pages show, and displays its errors itself.
-    for client in clients.iter().filter(|client| client.client_id != CONSOLE_CLIENT_ID) {
+    for client in clients.iter().filter(|client| !is_run_by_console(client)) {
         for (cause, error) in current_failures(client) {
             let first = || Affected { clients: Clients::only(client), example: error.clone() };
             by_cause.entry((&client.user, cause)).or_insert_with(first).add(client, &error);
@@ -91,6 +91,11 @@ pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
     problems.extend(by_cause.into_iter().map(|((_, cause), affected)| to_problem(cause, affected)));
 
     check_timestamps(clients, problems);
+}
+
+/// The console looks up whatever its pages show. It displays its errors itself, and those of its sample traffic.
+fn is_run_by_console(client: &Client) -> bool {
+    client.client_id == CONSOLE_CLIENT_ID || client.client_id.starts_with(SAMPLE_PREFIX)
 }
 
 fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {

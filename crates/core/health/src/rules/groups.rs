@@ -8,7 +8,6 @@ use ottla_client_core::TopicPartition;
 use ottla_lag::{Group, GroupLag, PartitionLag, TransactionStatus, Verdict};
 use ottla_protocol::activity::STALL_THRESHOLD_MS;
 use ottla_protocol::extension::problem::{NodeProblem, StuckProblem};
-use ottla_protocol::extension::share::PROGRESS_GROUP_SUFFIX;
 
 use super::retention::{Unobserved, of_retention};
 use crate::findings::groups::{
@@ -17,6 +16,7 @@ use crate::findings::groups::{
 };
 use crate::findings::share::DeadLettersFailing;
 use crate::kind::Kind;
+use crate::own::OwnGroup;
 use crate::problem::Problem;
 use crate::snapshot::Snapshot;
 
@@ -48,8 +48,8 @@ pub fn of_group(lag: &GroupLag) -> Vec<Problem> {
     for partition in &lag.partitions {
         match condition(partition) {
             Some(Condition::Stopped) if is_committing || is_expiring || is_restarting => {}
-            // The share group's coordinator reports this backlog as dead letters.
-            Some(Condition::Stopped) if lag.group.id.ends_with(PROGRESS_GROUP_SUFFIX) => {}
+            // No operator starts these. The backlog of a redrive is reported as dead letters.
+            Some(Condition::Stopped) if OwnGroup::of(&lag.group.id).is_some() => {}
             Some(condition) => by_condition.entry(condition).or_default().push(partition.clone()),
             None => problems.extend(check_dead_letters(lag, partition)),
         }

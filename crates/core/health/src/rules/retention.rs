@@ -12,6 +12,7 @@ use ottla_protocol::log::{Forecast, SizeLimit, TimeLimit, WaitsFor};
 
 use crate::findings::groups::{Behind, UnreadDeletions};
 use crate::findings::retention::{Deadline, ExpiringRecords};
+use crate::own::SAMPLE_PREFIX;
 use crate::problem::Problem;
 use crate::severity::Severity;
 
@@ -25,7 +26,7 @@ const STAGES: [Stage; 2] = [
 
 /// How the ids start that Kafka's tools and Ottla's sample traffic choose for their groups.
 const THROWAWAY_PREFIXES: [&str; 5] =
-    ["console-consumer-", "console-share-consumer", "perf-consumer-", "perf-share-consumer", "ottla-sample-"];
+    ["console-consumer-", "console-share-consumer", "perf-consumer-", "perf-share-consumer", SAMPLE_PREFIX];
 
 /// A severity, which begins when only a share of a record's lifetime is left, but no sooner than `max_ms` ahead.
 struct Stage {

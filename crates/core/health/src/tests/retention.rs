@@ -140,3 +140,17 @@ fn a_hold_is_not_advised_if_it_is_only_suspended() {
         assert_eq!(format!("{:?}", problem.remedy).contains("--append"), is_advised);
     }
 }
+
+#[test]
+fn no_remedy_deletes_a_group_that_ottla_runs() {
+    for (id, is_own) in [("billing", false), ("billing.ottla-redrive", true), ("ottla-sample-billing", true)] {
+        let mut overtaken = stopped(id, Forecast::default());
+        overtaken.partitions[0].committed = Some(Offset::ZERO);
+
+        for lag in [stopped(id, Forecast::default()), stopped(id, by_time(HOUR_MS, 7 * DAY_MS)), overtaken] {
+            let remedies = String::from_iter(of_group(&lag).iter().map(|problem| problem.remedy.to_string()));
+            let deletes = remedies.contains("group delete") || remedies.contains("delete the group");
+            assert_eq!(deletes, !is_own, "{id}: {remedies}");
+        }
+    }
+}

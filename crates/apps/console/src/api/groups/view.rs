@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{MemberDescription, Tasks};
+use ottla_health::own::OwnGroup;
 use ottla_health::{Severity, rules};
 use ottla_operations::by_topic;
 use ottla_operations::lag::{Delivery, Finding, GroupLag, PartitionLag, Verdict, holder_name};
@@ -36,6 +37,8 @@ pub(super) struct GroupRow {
     verdict: Option<&'static str>,
     /// The title of the most urgent problem that follows from the lag, unless it is only a notice.
     problem: Option<&'static str>,
+    /// What the group is for, if it is one of Ottla's own.
+    ottla_purpose: Option<String>,
 }
 
 /// The position of a group in one partition.
@@ -129,6 +132,7 @@ impl From<&GroupLag> for GroupRow {
             lag_records: lag.records(),
             lag_records_at_least: lag.known_records().unwrap_or(0),
             lag_ms: lag.age_ms(),
+            ottla_purpose: OwnGroup::of(&lag.group.id).map(OwnGroup::purpose),
             problem: worst.filter(|problem| problem.severity > Severity::Notice).map(|problem| problem.title),
             verdict: lag.conclusive_verdict().map(Verdict::name),
         }

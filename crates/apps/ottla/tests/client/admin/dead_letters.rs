@@ -167,6 +167,11 @@ async fn the_console_sends_only_the_committed_dead_letters_of_a_named_topic() {
     assert_eq!(redrive(), 1);
     assert_eq!(redrive(), 0);
 
+    let progress = format!("{group}.ottla-redrive");
+    let purpose = console.get(&format!("group?id={progress}"))["ottla_purpose"].take();
+    let deletion = cluster.run(&format!("group delete {progress} --dry-run"));
+    assert!(deletion.stderr.contains(purpose.as_str().unwrap()), "{deletion:?}");
+
     producer.commit_transaction().await.unwrap();
     wait_until(|| app.statuses(&format!("--topic {dead_letters} ")) == json!(["copy"]));
     assert_eq!(redrive(), 1);
