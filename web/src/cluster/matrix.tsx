@@ -58,7 +58,11 @@ export function Brokers({ layout, state, t_us, highlight }: Layer) {
             <BrokerSwitches broker={broker} box={box} name={{ x, y }} />
             {isEmpty && (
               <text x={box.x + layout.headWidth + 4} y={y + 5}>
-                {state.src === "live" && state.topics.length > 0 ? "no replicas of these topics" : "holds no replicas"}
+                {state.src !== "live"
+                  ? "holds no replicas"
+                  : state.topics.length > 0
+                    ? "no replicas of these topics"
+                    : "no topics to draw"}
               </text>
             )}
           </g>

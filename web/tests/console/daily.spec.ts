@@ -189,6 +189,7 @@ test("sample traffic starts with one click, and another removes all that it has 
   await page.reload();
   await sample.getByRole("button", { name: "Start sample traffic" }).click();
   await expect(sample.locator("svg").first()).toContainText(/payments.*billing/s);
+  await expect(sample.locator("svg").first()).not.toContainText(/ottla-s\S*(payments|billing)/);
   await expect
     .poll(() => node.ottla(["group", "list", "-o", "name"]))
     .toBe("ottla-sample-analytics\nottla-sample-billing\n");

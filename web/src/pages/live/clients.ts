@@ -64,16 +64,19 @@ export function withClients(excerpt: State, all: Client[]): Picture {
 }
 
 /** Escapes the names that clients have chosen for their groups and members. */
-export function withPrintableNames(state: State): State {
+export const withPrintableNames = (state: State) => withNames(state, printable);
+
+/** Replaces the names of the groups and their members. */
+export function withNames(state: State, rename: (name: string) => string): State {
   const groups = state.groups.map((group) => ({
     ...group,
-    id: printable(group.id),
+    id: rename(group.id),
     members: group.members.map((member) => ({
       ...member,
-      id: printable(member.id),
-      client_id: member.client_id && printable(member.client_id),
+      id: rename(member.id),
+      client_id: member.client_id && rename(member.client_id),
     })),
-    offsets: group.offsets.map((offsets) => ({ ...offsets, owner: offsets.owner && printable(offsets.owner) })),
+    offsets: group.offsets.map((offsets) => ({ ...offsets, owner: offsets.owner && rename(offsets.owner) })),
   }));
   return { ...state, groups };
 }

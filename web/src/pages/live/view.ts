@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { partitionsOf } from "../../cluster/entities";
-import type { ClientListing, Problem } from "../../console/api/schema";
+import type { Client, ClientListing, Problem } from "../../console/api/schema";
 import { useApi } from "../../console/api/use-api";
 import { CLIENTS_POLL_MS } from "../../console/clients/model";
 import { topicOf } from "../../console/events/model";
@@ -22,7 +22,7 @@ const URL_DELAY_MS = 300;
 export type LiveView = ReturnType<typeof useLiveView>;
 
 /** Combines the state, the clients and the events into what the page shows: some topics, now or at an earlier time. */
-export function useLiveView(now: State, feed: Feed, problems: Problem[]) {
+export function useLiveView(now: State, feed: Feed, problems: Problem[], rename = (client: Client) => client) {
   const { at_ms, subject, goTo } = usePosition();
   const history = useHistory(now, at_ms);
   const listing = useApi<ClientListing>("clients", CLIENTS_POLL_MS);
@@ -46,7 +46,7 @@ export function useLiveView(now: State, feed: Feed, problems: Problem[]) {
   const excerptWith = (id = "") => excerpts.find((excerpt) => shows(excerpt, id));
   const excerpt = excerptWith(subject) ?? excerptWith(entityOf(worstPartition)) ?? excerpts[0] ?? { name: "", state };
 
-  const clients = history.past ? [] : (listing.data?.items ?? []);
+  const clients = history.past ? [] : (listing.data?.items.map(rename) ?? []);
   const picture = withClients(excerpt.state, clients);
   const flows = flowsOf(state, picture.state, picture.clients, clients);
   return { at_ms, goTo, history, listing, state, excerpts, excerpt, clients, picture, flows };

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, AdminBuilder, ErrorCode};
+use ottla_health::own::SAMPLE_PREFIX;
 use ottla_operations::groups;
 use ottla_operations::sample::{self, Client, Workload};
 use ottla_protocol::ids::TopicId;
@@ -19,16 +20,17 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::{ApiError, Change, Code, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
-
-/// Starts the name of everything that the traffic creates.
-const PREFIX: &str = "ottla-sample-";
+use super::{ApiError, Change, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
 
 /// Traffic that has been forgotten stops after this long. Its topic and groups stay until someone removes them.
 const MAX_DURATION: Duration = Duration::from_secs(3600);
 
-/// How often the traffic checks that its user's credentials are still valid.
-const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How often the traffic checks that its user's credentials are still valid, and that its topic still exists.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A producer that has stopped keeps retrying its last record for this long if the topic has been deleted. It must
+/// outlast a failover.
+const DELIVERY_TIMEOUT_MS: &str = "20000";
 
 /// How long the removal waits for the groups to become empty. A group that its members have left while it was forming
 /// stays active until that rebalance times out.
@@ -79,13 +81,8 @@ struct SampleStatus {
 }
 
 async fn status(user: User, _: NoQuery) -> Result<SampleStatus> {
-    let topic = sample::topic(PREFIX);
-
-    // Do not ask if that would be denied, because polling would fill the audit log.
-    let mut current = None;
-    if user.may(Operation::Describe, ResourceType::Topic, &topic) {
-        current = find_topic(user.admin()).await?;
-    }
+    let topic = sample::topic(SAMPLE_PREFIX);
+    let current = find_topic(user.admin()).await?;
 
     let run = user.api.sample.run.lock();
     let run = run.as_ref().filter(|run| current.as_ref().is_some_and(|topic| topic.id == run.topic_id));
@@ -100,13 +97,11 @@ async fn status(user: User, _: NoQuery) -> Result<SampleStatus> {
     Ok(SampleStatus { topic, exists: current.is_some(), is_running, error, restriction })
 }
 
-/// Returns the sample's topic, or `None` if it does not exist.
-async fn find_topic(admin: &Admin) -> Result<Option<TopicDescription>> {
-    match admin.describe_topic(&sample::topic(PREFIX)).await {
-        Ok(topic) => Ok(Some(topic)),
-        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
-        Err(error) => Err(error.into()),
-    }
+/// Returns the sample's topic, or `None` if it does not exist or the user may not see it.
+///
+/// This lists all topics, because the brokers would record a request for that one as an error or a denial.
+async fn find_topic(admin: &Admin) -> ottla_client::Result<Option<TopicDescription>> {
+    Ok(admin.metadata().await?.topic(&sample::topic(SAMPLE_PREFIX)).cloned())
 }
 
 impl Run {
@@ -120,8 +115,12 @@ impl Run {
             let all = join_all(clients.iter().map(|client| Box::pin(run_client(&workload, client, &shared))));
 
             tokio::select! {
-                _ = all => {}
-                error = failed_login(&admin) => {
+                _ = all => {
+                    if let Err(error) = clean_up(admin.clone()).await {
+                        tracing::warn!(%error, "cannot delete the groups of the sample traffic");
+                    }
+                }
+                error = supervise(&admin, topic_id, &shared) => {
                     shared.send_replace(State::Failed(format!("the sample's clients can no longer log in: {error}")));
                 }
             }
@@ -143,14 +142,35 @@ impl Drop for Run {
     }
 }
 
-/// Logs in repeatedly, and returns the first error. An open connection would not notice that a password has changed.
-async fn failed_login(admin: &AdminBuilder) -> ottla_client::Error {
+/// Stops the clients once their topic has been deleted. Logs in for each check, and returns the first error of that,
+/// because an open connection would not notice that a password has changed.
+async fn supervise(
+    builder: &AdminBuilder,
+    topic_id: Option<TopicId>,
+    state: &watch::Sender<State>,
+) -> ottla_client::Error {
     loop {
-        tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
-        if let Err(error) = admin.clone().connect().await {
-            return error;
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let admin = match builder.clone().connect().await {
+            Ok(admin) => admin,
+            Err(error) => return error,
+        };
+
+        if let Ok(current) = find_topic(&admin).await
+            && current.is_none_or(|topic| topic.id != topic_id)
+        {
+            state.send_replace(State::Stopped);
         }
     }
+}
+
+/// Deletes the groups if the topic has been deleted, because the Overview then no longer offers to remove the sample.
+async fn clean_up(builder: AdminBuilder) -> Result<()> {
+    let admin = builder.connect().await?;
+    if find_topic(&admin).await?.is_none() {
+        Box::pin(delete_groups(&admin)).await?;
+    }
+    Ok(())
 }
 
 async fn run_client(workload: &Workload, client: &Client, state: &watch::Sender<State>) {
@@ -188,14 +208,14 @@ fn require_removal(user: &User) -> Result<()> {
 
 /// Fails unless the user may do `operations` to the sample's topic, and may read and delete its groups.
 fn require(user: &User, operations: &[Operation]) -> Result<()> {
-    let topic = sample::topic(PREFIX);
+    let topic = sample::topic(SAMPLE_PREFIX);
     for operation in operations {
         if !user.may(*operation, ResourceType::Topic, &topic) {
             return Err(ApiError::missing_permission(format_args!("{operation} on topic {topic}")));
         }
     }
 
-    for group in sample::groups(PREFIX) {
+    for group in sample::groups(SAMPLE_PREFIX) {
         for operation in [Operation::Read, Operation::Delete] {
             if !user.may(operation, ResourceType::Group, &group) {
                 return Err(ApiError::missing_permission(format_args!("{operation} on group {group}")));
@@ -206,38 +226,37 @@ fn require(user: &User, operations: &[Operation]) -> Result<()> {
     Ok(())
 }
 
-/// Deletes the sample's groups. Returns `false` if one is still active.
-async fn delete_groups(admin: &Admin) -> Result<bool> {
-    let deleted = groups::delete(admin, sample::groups(PREFIX)).await;
-    let mut errors = deleted.values().filter_map(|result| result.as_ref().err());
-    if errors.any(|error| error.code() == Some(ErrorCode::NonEmptyGroup)) {
-        return Ok(false);
+/// Fails if an application has joined one of the sample's groups.
+async fn require_only_sample_members(admin: &Admin) -> Result<()> {
+    for (id, group) in groups::describe_each(admin, sample::groups(SAMPLE_PREFIX)).await? {
+        let Ok(mut group) = group else { continue };
+        group.members.retain(|member| !member.client_id.starts_with(SAMPLE_PREFIX));
+        groups::require_empty(&id, &group)?;
     }
-
-    all_succeeded(deleted)?;
-    Ok(true)
+    Ok(())
 }
 
-/// Like [`delete_groups`], for groups whose clients have just been stopped. A consumer cannot leave while it is
-/// joining, or without a login, so this removes the remaining members.
-async fn delete_stopped_groups(admin: &Admin) -> Result<bool> {
+/// Deletes the groups of a sample whose clients are stopping. A consumer cannot leave while it is joining, without a
+/// login, or after its process has ended, so this removes the sample's remaining members.
+async fn delete_groups(admin: &Admin) -> Result<()> {
     let deadline = Instant::now() + EMPTY_GROUP_TIMEOUT;
-    while Instant::now() < deadline {
-        for (id, group) in groups::describe_each(admin, sample::groups(PREFIX)).await? {
+    loop {
+        for (id, group) in groups::describe_each(admin, sample::groups(SAMPLE_PREFIX)).await? {
             // The deletion reports whatever remains.
             let Ok(group) = group else { continue };
-            for member in &group.members {
+            for member in group.members.iter().filter(|member| member.client_id.starts_with(SAMPLE_PREFIX)) {
                 let _ = admin.remove_group_member(&id, &group, &member.id).await;
             }
         }
 
-        if delete_groups(admin).await? {
-            return Ok(true);
+        let deleted = groups::delete(admin, sample::groups(SAMPLE_PREFIX)).await;
+        let mut errors = deleted.values().filter_map(|result| result.as_ref().err());
+        let has_members = errors.any(|error| error.code() == Some(ErrorCode::NonEmptyGroup));
+        if !has_members || Instant::now() >= deadline {
+            return all_succeeded(deleted);
         }
         tokio::time::sleep(EMPTY_GROUP_INTERVAL).await;
     }
-
-    Ok(false)
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -253,11 +272,11 @@ impl Change for StartSample {
 
     /// No command runs the clients, so this names only what they leave in the cluster.
     fn command(&self) -> Command {
-        Command::new("topic create").arg(sample::topic(PREFIX))
+        Command::new("topic create").arg(sample::topic(SAMPLE_PREFIX))
     }
 
     fn permission(&self) -> String {
-        format!("CREATE on topic {}", sample::topic(PREFIX))
+        format!("CREATE on topic {}", sample::topic(SAMPLE_PREFIX))
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<()> {
@@ -267,8 +286,8 @@ impl Change for StartSample {
         let _changing = traffic.changing.lock().await;
         let clients = &user.session.clients;
         let workload = Workload {
-            prefix: PREFIX,
-            producer: clients.producer.clone(),
+            prefix: SAMPLE_PREFIX,
+            producer: clients.producer.clone().set("delivery.timeout.ms", DELIVERY_TIMEOUT_MS),
             consumer: clients.consumer.clone(),
             schema: None,
         };
@@ -298,14 +317,14 @@ impl Change for StopSample {
 
     fn command(&self) -> Command {
         let mut delete_groups = Command::new("group delete");
-        for group in sample::groups(PREFIX) {
+        for group in sample::groups(SAMPLE_PREFIX) {
             delete_groups = delete_groups.arg(group);
         }
-        delete_groups.then(Command::new("topic delete").arg(sample::topic(PREFIX)))
+        delete_groups.then(Command::new("topic delete").arg(sample::topic(SAMPLE_PREFIX)))
     }
 
     fn permission(&self) -> String {
-        format!("DELETE on the topics and groups that start with {PREFIX}")
+        format!("DELETE on the topics and groups that start with {SAMPLE_PREFIX}")
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<()> {
@@ -317,28 +336,21 @@ impl Change for StopSample {
         let traffic = &user.api.sample;
         let _changing = traffic.changing.lock().await;
         let admin = user.admin();
-        let current = find_topic(admin).await?;
+        require_only_sample_members(admin).await?;
+
         let run = traffic.run.lock().take();
-
-        // The groups go first. If they still have members, the topic is in use.
-        let are_groups_deleted = match run {
-            Some(run) if current.is_none_or(|topic| topic.id == run.topic_id) => {
-                run.stop().await;
-                delete_stopped_groups(admin).await?
-            }
-            // Another console has started the current sample, so its members are not this one's to remove.
-            Some(_) | None => delete_groups(admin).await?,
-        };
-        if !are_groups_deleted {
-            return Err(ApiError::new(Code::Conflict, "the sample's groups still have members").hint(
-                "stop the traffic in the console that has started it. If that has ended, try again in a minute",
-            ));
+        if let Some(run) = run {
+            run.stop().await;
         }
+
+        // The topic goes first, because that stops the clients if another console runs them.
+        match admin.delete_topic(&sample::topic(SAMPLE_PREFIX)).await {
+            Err(error) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => return Err(error.into()),
+            Ok(()) | Err(_) => {}
+        }
+
+        delete_groups(admin).await?;
         user.api.groups.invalidate(user).await;
-
-        match admin.delete_topic(&sample::topic(PREFIX)).await {
-            Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(()),
-            result => Ok(result?),
-        }
+        Ok(())
     }
 }
