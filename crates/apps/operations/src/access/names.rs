@@ -3,6 +3,7 @@
 
 use ottla_client::access::Principal;
 use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, ResourceType, WILDCARD};
+use ottla_client::admin::ScramUser;
 use unicode_general_category::get_general_category;
 
 use super::loss::Resource;
@@ -12,8 +13,9 @@ use crate::failure::{Failure, Rejection};
 /// Checks the name of a user that does not exist yet.
 ///
 /// # Errors
-/// The name is empty, has invisible characters, or means something else in an ACL.
+/// The name is empty or too long, has invisible characters, or means something else in an ACL.
 pub fn check_new_user(name: &str) -> Result<(), Rejection> {
+    check_user_length(name)?;
     check_user_name(name)?;
 
     let meaning = match name {
@@ -23,6 +25,15 @@ pub fn check_new_user(name: &str) -> Result<(), Rejection> {
         _ => return Ok(()),
     };
     Err(invalid(format!("the name \"{name}\" is reserved, because it stands for {meaning}")))
+}
+
+/// The part of [`check_new_user`] that no confirmation overrides, because no request can carry such a name.
+pub(crate) fn check_user_length(name: &str) -> Result<(), Rejection> {
+    if name.len() > ScramUser::MAX_NAME_BYTES {
+        let limit = ScramUser::MAX_NAME_BYTES;
+        return Err(invalid(format!("the user name has {} bytes, but at most {limit} are possible", name.len())));
+    }
+    Ok(())
 }
 
 /// Checks an ACL that does not exist yet. A DENY ACL without an effect would grant access.

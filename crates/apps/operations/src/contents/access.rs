@@ -14,7 +14,9 @@ use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
 use super::located::Located;
 use super::plan::{Action, Plan};
 use super::scope::{Kind, Scopes};
-use crate::access::{AclChange, Resource, check_acl_names, check_acl_terms, check_new_user, password_from_line};
+use crate::access::{
+    AclChange, Resource, check_acl_names, check_acl_terms, check_new_user, check_user_length, password_from_line,
+};
 use crate::acls::{self, parse_principal, spelling};
 use crate::failure::{Failure, Rejection};
 use crate::quotas::parse_limit;
@@ -87,6 +89,7 @@ impl Plan<'_> {
         let mut unverified = Vec::new();
         for user in users {
             let name = &user.name;
+            check_user_length(name).map_err(|rejection| self.invalid(user.line, rejection))?;
             self.declare(user, format!("the user \"{name}\""))?;
 
             let task = format!("set the password of \"{name}\"");

@@ -29,6 +29,11 @@ pub struct ScramUser {
     pub credentials: Vec<(ScramMechanism, u32)>,
 }
 
+impl ScramUser {
+    /// The longest name that a request can carry.
+    pub const MAX_NAME_BYTES: usize = i16::MAX as usize;
+}
+
 impl Admin {
     /// Describes the named users, or all users if `names` is empty. The result is sorted by name.
     ///
@@ -53,8 +58,8 @@ impl Admin {
     /// password. A request may change only one credential of a user, so the mechanisms change one after another.
     ///
     /// # Errors
-    /// [`Error::InvalidArgument`] if the password is empty or `iterations` is not in [`ITERATIONS`]. After any
-    /// other error, the mechanisms that were already updated keep the new password.
+    /// [`Error::InvalidArgument`] if the name is too long, the password is empty, or `iterations` is not in
+    /// [`ITERATIONS`]. After any other error, the mechanisms that were already updated keep the new password.
     pub async fn set_password(
         &self,
         user: &str,
@@ -116,6 +121,10 @@ impl Admin {
 
 /// Returns each credential of `user`, with a new salt.
 fn hash_password(user: &ScramUser, password: &str) -> Result<Vec<ScramCredentialUpsertion>> {
+    // Such a name would fail the request that it shares with other users.
+    if user.name.len() > ScramUser::MAX_NAME_BYTES {
+        return Err(Error::InvalidArgument(format!("the name must have at most {} bytes", ScramUser::MAX_NAME_BYTES)));
+    }
     if password.is_empty() {
         return Err(Error::InvalidArgument("the password must not be empty".into()));
     }

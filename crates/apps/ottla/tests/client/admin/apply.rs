@@ -1,5 +1,8 @@
 //! `ottla apply` and `ottla export`. `security.rs` tests their users, ACLs and quotas.
 
+use ottla_client::Admin;
+use ottla_client::access::scram::ScramMechanism;
+use ottla_client::admin::ScramUser;
 use serde_json::{Value, json};
 
 use crate::harness::{Outcome, unique};
@@ -90,6 +93,20 @@ fn an_invalid_file_changes_nothing_and_the_error_names_the_line() {
         assert!(outcome.code != exit::SUCCESS && outcome.stderr.contains("line 3"), "{mistake}: {outcome:?}");
     }
     assert_eq!(cluster.exported_topics(&name), [Value::Null; 0]);
+}
+
+#[tokio::test]
+async fn a_user_name_that_is_too_long_is_rejected_by_itself() {
+    let cluster = Cluster::start();
+    let names = [unique("short"), "x".repeat(ScramUser::MAX_NAME_BYTES + 1)];
+
+    let outcome = cluster.apply("", &format!("users:\n  - {{name: {}, password_env: UNSET}}\n", names[1]));
+    assert!(outcome.stderr.contains("line 2") && outcome.stderr.contains("32768 bytes"), "{outcome:?}");
+
+    let admin = Admin::builder(cluster.bootstrap()).connect().await.unwrap();
+    let user = |name| ScramUser { name, credentials: vec![(ScramMechanism::ALL[0], 4096)] };
+    let results = admin.set_passwords(names.clone().map(|name| (user(name), "secret".to_owned())).into()).await;
+    assert_eq!(names.map(|name| results[&name].is_ok()), [true, false]);
 }
 
 #[test]
