@@ -1,8 +1,8 @@
-// Jumps to a section, topic, group or client by its name.
+// Jumps to a section, topic, group, client or subject by its name.
 import { useEffect, useState } from "preact/hooks";
 import { useKeys } from "../controls/keys";
 import type { List } from "./api/client";
-import type { ClientListing, GroupRow, TopicRow } from "./api/schema";
+import type { ClientListing, GroupRow, RestorableTopic, TopicRow } from "./api/schema";
 import { useApi } from "./api/use-api";
 import { clientHref, clientName } from "./clients/model";
 import { url } from "./router";
@@ -56,10 +56,19 @@ function JumpDialog({ hasTopology }: JumpProps) {
   const results = bestMatches(destinations, text);
   const current = Math.min(chosen, results.length - 1);
 
+  // An Enter that precedes the lists takes effect once no better result can arrive.
+  const [isSubmitted, setSubmitted] = useState(false);
+  const isSettled = !isLoading || current > 0 || results[0]?.name === text.trim();
+  useEffect(() => {
+    if (!isSubmitted || !isSettled) return;
+    setSubmitted(false);
+    document.getElementById(`jump-${current}`)?.click();
+  });
+
   const onKeyDown = (event: KeyboardEvent) => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step) setChosen((current + step + results.length) % results.length);
-    else if (event.key === "Enter") document.getElementById(`jump-${current}`)?.click();
+    else if (event.key === "Enter") setSubmitted(true);
     else return;
     event.preventDefault();
   };
@@ -74,13 +83,14 @@ function JumpDialog({ hasTopology }: JumpProps) {
           aria-controls="jump-results"
           aria-expanded={results.length > 0}
           aria-activedescendant={results.length > 0 ? `jump-${current}` : undefined}
-          placeholder="A topic, group or client"
+          placeholder="A topic, group, client or subject"
           autocomplete="off"
           spellcheck={false}
           value={text}
           onInput={(event) => {
             setText(event.currentTarget.value);
             setChosen(0);
+            setSubmitted(false);
           }}
           onKeyDown={onKeyDown}
         />
@@ -110,6 +120,8 @@ function useDestinations(hasTopology: boolean) {
   const topics = useApi<List<TopicRow>>("topics", null);
   const groups = useApi<List<GroupRow>>("groups", null);
   const clients = useApi<ClientListing>("clients", null);
+  const subjects = useApi<List<string>>("subjects", null);
+  const deleted = useApi<List<RestorableTopic>>("topics/deleted", null);
 
   const destinations: Destination[] = [];
   for (const section of sectionsOf(hasTopology))
@@ -120,8 +132,17 @@ function useDestinations(hasTopology: boolean) {
     destinations.push({ name: id, kind: "Group", href: url`groups/${id}` });
   for (const client of clients.data?.items ?? [])
     destinations.push({ name: clientName(client), kind: "Client", href: clientHref(client) });
+  for (const name of subjects.data?.items ?? [])
+    destinations.push({ name, kind: "Subject", href: url`schemas/${name}` });
+  for (const name of new Set(deleted.data?.items.map((topic) => topic.name)))
+    destinations.push({ name, kind: "Deleted topic", href: url`topics/${name}` });
 
-  const lists = Object.entries({ topics, groups, clients });
+  // A cluster need not have a registry or a backup.
+  const optional = Object.entries({ subjects, "deleted topics": deleted });
+  const lists = [
+    ...Object.entries({ topics, groups, clients }),
+    ...optional.filter(([, { error }]) => error?.isTransient ?? true),
+  ];
   return {
     destinations,
     isLoading: lists.some(([, { data, error }]) => !data && !error),

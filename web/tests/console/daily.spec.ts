@@ -149,6 +149,20 @@ test("the keyboard jumps to a topic, a group or a client by its name", async ({ 
   await expect(page).toHaveURL(/topics\/orders$/);
 });
 
+test("Go to finds a subject, also if Enter is pressed before the lists have loaded", async ({ page }) => {
+  let release = () => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.goto("brokers");
+  await expectLoaded(page);
+  await page.route("**/console/subjects", (route) => released.then(() => route.continue()));
+
+  await page.keyboard.press("Control+k");
+  await page.getByRole("combobox", { name: "Name" }).fill("orders-val");
+  await page.keyboard.press("Enter");
+  release();
+  await expect(page).toHaveURL(/schemas\/orders-value$/);
+});
+
 test("on a phone, no table scrolls sideways, and the current section is in view", async ({ page }) => {
   await page.setViewportSize({ width: 390, height: 844 });
 

@@ -60,6 +60,11 @@ test("a tiered topic shows where its records are, a search finds one, and its de
       await expectLoaded(page);
     }
 
+    await page.keyboard.press("Control+k");
+    await page.getByRole("combobox", { name: "Name" }).fill("old");
+    await expect(page.getByRole("option", { name: "old Deleted topic" })).toHaveAttribute("href", "topics/old");
+    await page.keyboard.press("Escape");
+
     await node.ottla(command.split(" ").slice(1, -2));
     await expect(deleted).toHaveCount(0, { timeout: 15_000 });
   } finally {

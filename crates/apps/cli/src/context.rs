@@ -9,8 +9,10 @@ use clap::{ArgMatches, Args, ColorChoice, FromArgMatches as _};
 use indicatif::MultiProgress;
 use ottla_client::admin::Probe;
 use ottla_client::{Admin, ErrorCode};
+use ottla_operations::backup::backup_status;
 use ottla_operations::responsive;
 use ottla_operations::shell::{Command, Options};
+use ottla_operations::undo::undo_command;
 use tokio::sync::SetOnce;
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs};
@@ -22,6 +24,9 @@ use crate::properties::Properties;
 use crate::terminal::{Format, printable, warning_line, write_diagnostic};
 use crate::units::format_duration;
 use crate::watchdog::Watchdog;
+
+/// How long an error waits for the facts that only improve its message.
+const SUGGESTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 // These structs have no doc comments, because clap would make them the description of every command.
 #[derive(Debug, Args)]
@@ -236,12 +241,26 @@ impl Context {
         })
     }
 
-    /// Returns the error for a topic that does not exist, and suggests the most similar existing name.
+    /// Returns the error for a topic that does not exist. It suggests the most similar existing name, and the undo if
+    /// the topic has been deleted.
     pub(crate) async fn topic_not_found(&self, name: &str) -> Error {
-        // Ignore a failure to list the topics, because the list is needed only for the suggestion.
+        // Ignore failures, because these requests are needed only for the suggestions.
         let metadata = async { self.admin().await.ok()?.metadata().await.ok() }.await;
         let names = metadata.iter().flat_map(|metadata| &metadata.topics).map(|topic| &topic.name);
-        Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition)
+        let error = Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition);
+
+        match Box::pin(self.undo_of_deletion(name)).await {
+            Some(command) => error.hint(format!("it was deleted, and the backup can bring it back: {command}")),
+            None => error,
+        }
+    }
+
+    /// Returns the command that brings back the last deleted topic with this name.
+    async fn undo_of_deletion(&self, name: &str) -> Option<String> {
+        let backup = backup_status(&self.admin().await.ok()?.limited_to(SUGGESTION_TIMEOUT)).await.ok()??;
+        let deleted = backup.deleted_topics.iter().find(|topic| topic.name == name)?;
+        let flags = self.connection_args().restore_flags(self.connection().ok()?);
+        Some(undo_command(name, &deleted.id).render(&flags))
     }
 
     pub(crate) fn format(&self) -> Format {

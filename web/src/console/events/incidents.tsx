@@ -4,7 +4,7 @@ import { count, number } from "../../text/format";
 import type { Incident, Timeline, TimelineEvent } from "../api/schema";
 import { dateTime, timeOfDay } from "../format";
 import { printable } from "../printable";
-import { withQuery } from "../router";
+import { url, withQuery } from "../router";
 import { Icon } from "../ui/icon";
 import { CATEGORIES, causeChain, isInternal, momentOf, subjectOf, topicOf } from "./model";
 import "./events.css";
@@ -81,6 +81,7 @@ function Events({ incident, relevant = withoutInternal, hasTopology, onSelect }:
   const isFiltered = limit - PAGE_SIZE < preferred.length;
   const listed = new Set([...preferred, ...(isFiltered ? [] : events)]);
   const shown = new Set([...listed].slice(0, limit));
+  const [deleted, ...alsoDeleted] = events.flatMap(({ kind, on }) => (kind === "topic.deleted" && topicOf(on)) || []);
   return (
     <>
       <ol class="log">
@@ -98,6 +99,11 @@ function Events({ incident, relevant = withoutInternal, hasTopology, onSelect }:
           <button class="link" onClick={() => setLimit(limit + PAGE_SIZE)}>
             {count(events.length - shown.size, "more event")}
           </button>
+        )}
+        {deleted && (
+          <a class="link" href={alsoDeleted.length > 0 ? "topics" : url`topics/${deleted}`}>
+            Look in the backup
+          </a>
         )}
         {hasTopology && (
           <a class="link" href={withQuery("topology", { at: momentOf(incident), show: subjectOf(incident) })}>

@@ -270,10 +270,15 @@ fn a_restored_topic_leaves_the_list_but_a_re_created_or_replaced_one_does_not() 
     site.produce("orders", "a b");
     site.run("backup now");
     let output = site.run("topic delete orders --yes");
+    let undo = output.split("To undo: ottla ").nth(1).unwrap().lines().next().unwrap();
+    site.run("backup now");
+    for line in ["topic describe orders", "consume orders", "config get --topic orders"] {
+        site.expect(line, exit::NOT_FOUND, undo);
+    }
+
     site.produce("orders", "c");
     assert_eq!(listed(), [2]);
 
-    let undo = output.split("To undo: ottla ").nth(1).unwrap().lines().next().unwrap();
     expect(&format!("{undo} --yes"), exit::SUCCESS, "");
 
     assert_eq!(listed(), [1]);

@@ -35,7 +35,8 @@ impl Finding for MissingTopics {
     fn remedy(&self) -> Remedy {
         Remedy::advise(
             "If the name is misspelled, correct it in the application. If the topic was deleted on purpose, restart \
-             the application without it.",
+             the application without it. If it was deleted by mistake, `ottla backup deleted` shows whether the backup \
+             can bring it back.",
         )
         .then_run("Otherwise create the topic:", Command::new("topic create").arg(&self.topic))
     }
