@@ -7,6 +7,8 @@ import { clockChange } from "./clock-change";
 type Measured = number | null | undefined;
 
 const UNKNOWN = "—";
+/** A time that is ahead by less is put down to the difference between two clocks. */
+const CLOCK_SKEW_MS = 60_000;
 const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d{1,3})?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/;
@@ -34,10 +36,11 @@ export function timeSpan(ms: Measured): string {
   return `${number(value < 10 ? value : Math.round(value))} ${unit}`;
 }
 
-/** Formats the age of a Unix timestamp: `42 s ago`. */
+/** Formats the age of a Unix timestamp: `42 s ago`, or `in 30 d` for a producer's date in the future. */
 export function ago(time_ms: Measured): string {
   if (time_ms == null) return UNKNOWN;
   const age_ms = Date.now() - time_ms;
+  if (age_ms < -CLOCK_SKEW_MS) return `in ${timeSpan(-age_ms)}`;
   return age_ms < 1000 ? "just now" : `${timeSpan(age_ms - (age_ms % 1000))} ago`;
 }
 

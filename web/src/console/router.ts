@@ -13,6 +13,8 @@ export const segments = computed(() => relativePath.value.split("/").filter(Bool
 /** Query parameters. Absent and empty values are left out of a URL. */
 export type Query = Record<string, string | number | boolean | null | undefined>;
 
+type HistoryEntry = "push" | "replace";
+
 /** A template tag that percent-encodes each value: url`groups/${id}`. For both page links and API paths. */
 export const url = (parts: TemplateStringsArray, ...values: (string | number | bigint)[]) =>
   String.raw(
@@ -34,11 +36,12 @@ export function withQuery(path: string, query: Query): string {
 /** Returns a query parameter, or "" if it is absent. A component that calls this renders again when the URL changes. */
 export const queryParam = (name: string) => address.value.searchParams.get(name) ?? "";
 
-/** Changes query parameters of the current history entry. */
-export const setQuery = (query: Query) => navigate(withQuery(location.pathname + location.search, query), "replace");
+/** Changes query parameters, by default in the current history entry. */
+export const setQuery = (query: Query, entry: HistoryEntry = "replace") =>
+  navigate(withQuery(location.pathname + location.search, query), entry);
 
 /** Opens a console page without reloading the document. `href` is relative to `<base>`. */
-export function navigate(href: string, entry: "push" | "replace" = "push") {
+export function navigate(href: string, entry: HistoryEntry = "push") {
   const target = new URL(href, BASE);
   history[entry === "push" && target.href !== location.href ? "pushState" : "replaceState"](null, "", target);
   address.value = target;

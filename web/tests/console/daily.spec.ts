@@ -176,6 +176,32 @@ test("on a phone, no table scrolls sideways, and the current section is in view"
   }
 });
 
+test("a topic's first and future records are dated, and Back returns to the last search", async ({ page, cluster }) => {
+  await cluster.ottla("topic create dated -p 1 -c message.timestamp.after.max.ms=60d".split(" "));
+  await page.goto("topics?q=dated");
+  await expect(rowOf(page, "dated")).toContainText("no records");
+  await cluster.ottla(
+    ["produce", "dated", "--json"],
+    JSON.stringify({ value: "a", timestamp: Date.now() + 30 * 86_400_000 }),
+  );
+  await expect(rowOf(page, "dated")).toContainText(/[1-9]\d* B(just now|\d+ s ago)/);
+
+  await follow(page, "dated");
+  await expect(page.getByRole("region", { name: "Summary" })).toContainText("Oldest recordin 30 d");
+  await page.getByLabel("From").selectOption("Latest per key");
+  await expect(page.getByText("leaves out records without a key")).toBeVisible();
+  await page.goBack();
+  await expect(page.getByLabel("From")).toHaveValue("");
+});
+
+test("on a phone, a table can be sorted by a column that it hides", async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto("topics?internal=true");
+  await page.getByLabel("Sort by").selectOption("Partitions, descending");
+  await expect(page.getByRole("row").nth(1)).toContainText("__consumer_offsets");
+  await expectLoaded(page);
+});
+
 test("a long name is shown in full, within the height of a row", async ({ page, cluster }) => {
   const name = "prod.analytics.inventory-reservations.v1.dead-letter";
   await cluster.ottla(["topic", "create", name]);

@@ -45,6 +45,27 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await expect(rowOf(page, group)).toBeHidden();
 });
 
+test("a reset cannot be undone in a re-created group, and Ottla's own group is marked", async ({ page, cluster }) => {
+  const group = "recreated.ottla-redrive";
+  const create = () => cluster.ottla(["group", "seek", group, "--create", "--offsets", "recreated-0=1", "--yes"]);
+  await cluster.ottla(["topic", "create", "recreated", "-p", "1"]);
+  await cluster.ottla(["produce", "recreated"], "a\nb\n");
+  await create();
+  await page.goto("groups");
+  await expect(rowOf(page, group).getByText("Ottla", { exact: true })).toBeVisible();
+  await follow(page, group);
+  await expect(page.getByText("the next redrive can send them all again")).toBeVisible();
+
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await applyChange(page, "Reset offsets", group);
+  await expect(page.getByRole("button", { name: "Undo reset" })).toBeVisible();
+  await cluster.ottla(["group", "delete", group, "--yes"]);
+  await create();
+  await page.reload();
+  await expect(page.getByRole("button", { name: "Reset offsets" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Undo reset" })).toBeHidden();
+});
+
 test("the timeline names the member that left and the duration of the rebalance", async ({ page, cluster }) => {
   const consumer = clientOf(cluster).consumer({ groupId: "departing", maxWaitTimeInMs: 50 });
   await consumer.subscribe({ topic: "orders" });

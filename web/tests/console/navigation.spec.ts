@@ -22,6 +22,7 @@ const STALLED: Problem = {
   title: "Stalled",
   subjects: [{ type: "group", group: "billing" }],
   sentence: "Group billing does not commit.",
+  last_seen_ms_ago: null,
   remedy: [{ text: "Restart its consumers.", command: null }],
   lesson: null,
   effects: [],

@@ -27,6 +27,8 @@ pub struct Problem {
     pub subjects: Vec<Subject>,
     /// What is wrong, and what follows from it.
     pub sentence: String,
+    /// How long ago a client last had the error, if it has been silent since. It may have exited.
+    pub last_seen_ms_ago: Option<u64>,
     /// What to do.
     pub remedy: Remedy,
     /// The page of the explorer or the guide that shows such a problem, relative to the console's URL.
@@ -57,6 +59,7 @@ impl Problem {
             title: F::TITLE,
             subjects,
             sentence: finding.sentence(),
+            last_seen_ms_ago: None,
             remedy: finding.remedy(),
             lesson: F::LESSON,
             effects: Vec::new(),

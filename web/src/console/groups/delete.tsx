@@ -4,6 +4,7 @@ import { navigate } from "../router";
 import { listPartitions } from "../topics/partition-list";
 import { ChangeDialog } from "../ui/change";
 import { OwnNotice } from "../ui/own";
+import { forgetUndo } from "./undo";
 
 /** Deletes a group without members, and returns to the list. */
 export function DeleteGroup({ group }: { group: Group }) {
@@ -23,7 +24,10 @@ export function DeleteGroup({ group }: { group: Group }) {
         </p>
       )}
       done={() => `Deleted the group ${id}.`}
-      onApplied={() => navigate("groups")}
+      onApplied={() => {
+        forgetUndo(id);
+        navigate("groups");
+      }}
     >
       <OwnNotice {...group} />
     </ChangeDialog>

@@ -1,12 +1,13 @@
 import { useState } from "preact/hooks";
 import { count } from "../../text/format";
 import type { Body } from "../api/client";
-import type { CommittedOffset, Group, ResetPlan } from "../api/schema";
+import type { Group, ResetPlan } from "../api/schema";
 import { dateTime, parseDateTime } from "../format";
 import { ChangeButton, ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
 import { TimeField } from "../ui/time-field";
 import { ResetPreview } from "./reset-preview";
+import { useUndo } from "./undo";
 
 type ResetOffsets = Body<"/groups/reset">;
 
@@ -38,7 +39,7 @@ const DIALOG = {
 
 /** Resets a group's offsets, and undoes the last reset that was made in this browser tab. */
 export function ResetButtons({ group }: { group: Group }) {
-  const [offsets, setUndo] = useUndo(group.id);
+  const [offsets, setUndo] = useUndo(group);
   const undo: ResetOffsets = { group: group.id, to: { offsets } };
   return (
     <>
@@ -135,25 +136,4 @@ function target(kind: Kind, text: string, now_ms: number): ResetOffsets["to"] | 
   if (kind === "shift") return { shift: text };
   const time_ms = kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : parseDateTime(text);
   return time_ms === null ? null : { time_ms };
-}
-
-/** Stores the pre-reset offsets, so that undo still works after navigation or a reload. */
-function useUndo(group: string): [CommittedOffset[], (offsets: CommittedOffset[]) => void] {
-  const key = `undo-reset ${document.baseURI} ${group}`;
-  const [offsets, setOffsets] = useState(() => {
-    try {
-      return JSON.parse(sessionStorage.getItem(key) ?? "[]") as CommittedOffset[];
-    } catch {
-      return [];
-    }
-  });
-  const store = (offsets: CommittedOffset[]) => {
-    setOffsets(offsets);
-    try {
-      sessionStorage.setItem(key, JSON.stringify(offsets));
-    } catch {
-      // If the browser blocks storage, the undo is available until the user leaves the group's page.
-    }
-  };
-  return [offsets, store];
 }

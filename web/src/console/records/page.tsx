@@ -47,6 +47,7 @@ function Browser({ topic }: { topic: string }) {
   const selection = { topic, ranges: scan.ranges, filter, ignore_case, read_uncommitted, ...formatsFromUrl() };
   // A partition that has failed may be missing from the ranges. They also include a key's earlier records.
   const canResend = !isTail && !request.latest_per_key && scan.matches > 0 && scan.progress?.failures.length === 0;
+  const noRecords = `No records found.${request.latest_per_key ? " “Latest per key” leaves out records without a key." : ""}`;
 
   return (
     <>
@@ -84,7 +85,7 @@ function Browser({ topic }: { topic: string }) {
         columns={columnsOf(topic, request.columns ?? [], scan.records)}
         rowKey={({ partition, offset }) => `${partition}/${offset}`}
         details={({ partition, offset }) => <RecordDetails topic={topic} partition={partition} offset={offset} />}
-        empty={scan.isRunning ? "Waiting for records…" : scan.error ? "No results." : "No records found."}
+        empty={scan.isRunning ? "Waiting for records…" : scan.error ? "No results." : noRecords}
       />
     </>
   );

@@ -1,4 +1,4 @@
-// The search form. A submitted search is in the URL, so that it can be shared.
+// The search form. A submitted search is in the URL, so that it can be shared, and Back returns to the one before.
 
 import { useState } from "preact/hooks";
 import { dateTime, parseDateTime } from "../format";
@@ -56,7 +56,7 @@ export function SearchForm({ onRepeat }: { onRepeat(): void }) {
   };
   const search = (origin: Query) => {
     const before = location.search;
-    setQuery({ ...draft, ...origin });
+    setQuery({ ...draft, ...origin }, "push");
     setDraft({});
     if (location.search === before) onRepeat();
   };

@@ -1,3 +1,4 @@
+import { useMemo } from "preact/hooks";
 import { count, number } from "../../text/format";
 import type { List } from "../api/client";
 import type { LastWrite, Throughput, TopicRow } from "../api/schema";
@@ -40,7 +41,7 @@ export function TopicList() {
 
 function TopicTable({ topics }: { topics: TopicRow[] }) {
   const rateOf = useRates();
-  const lastWriteOf = useLastWrites(rateOf);
+  const lastWriteOf = useLastWrites(topics, rateOf);
   const [showsInternal, hidesHealthy] = [queryParam("internal"), queryParam("unhealthy")];
   const listed = topics.filter((topic) => showsInternal || !topic.is_internal);
   const rows = searched(listed, ({ name }) => name).filter((topic) => !hidesHealthy || severity(topic) > 0);
@@ -61,7 +62,7 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
         rowKey={({ name }) => name}
         sort="Name"
         sortParam="sort"
-        empty="No topic matches the filters."
+        empty={listed.length > 0 ? "No topic matches the filters." : "There are only internal topics."}
         columns={[
           nameColumn(
             "Name",
@@ -79,11 +80,8 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
             numberColumn("Replicas", 84, (topic) => topic.replication_factor),
             numberColumn("Records/s", 92, ({ name, is_internal }) => (is_internal ? null : rateOf(name)), compact),
             numberColumn("Size", 88, (topic) => topic.size_bytes, bytes),
-            numberColumn(
-              "Last write",
-              96,
-              ({ name }) => lastWriteOf(name),
-              (time_ms) => (time_ms === NO_WRITE ? "no records" : ago(time_ms)),
+            numberColumn("Last write", 96, lastWriteOf, (time_ms) =>
+              time_ms === NO_WRITE ? "no records" : ago(time_ms),
             ),
           ),
           {
@@ -107,13 +105,21 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
 const NO_WRITE = -1;
 
 /** Returns a lookup for the Unix time of each topic's last write, which is undefined if it is unknown. */
-function useLastWrites(rateOf: (topic: string) => number | null): (topic: string) => number | undefined {
-  const { data } = useApi<List<LastWrite>>("topics/last-writes", LAST_WRITE_POLL_MS);
+function useLastWrites(
+  topics: TopicRow[],
+  rateOf: (topic: string) => number | null,
+): (topic: TopicRow) => number | undefined {
+  const { data, updated_ms } = useApi<List<LastWrite>>("topics/last-writes", LAST_WRITE_POLL_MS);
   const times = new Map(data?.items.map(({ name, last_write_ms }) => [name, last_write_ms ?? NO_WRITE]));
+  const sizesThen = useMemo(() => new Map(topics.map(({ name, size_bytes }) => [name, size_bytes])), [data]);
 
-  // The rates are more recent.
+  // The rates and the sizes are more recent.
   const now_ms = Date.now();
-  return (topic) => (rateOf(topic) ? now_ms : times.get(topic));
+  return ({ name, size_bytes }) => {
+    if (rateOf(name)) return now_ms;
+    const hasFirstRecords = times.get(name) === NO_WRITE && sizesThen.get(name) === 0 && Boolean(size_bytes);
+    return hasFirstRecords ? updated_ms : times.get(name);
+  };
 }
 
 /**

@@ -7,6 +7,7 @@ import { docsLink } from "../../shell/site";
 import { count, number } from "../../text/format";
 import type { Problem, ProblemSubject, Severity } from "../api/schema";
 import { clientHref } from "../clients/model";
+import { timeSpan } from "../format";
 import { printable } from "../printable";
 import { url } from "../router";
 import { Icon } from "./icon";
@@ -44,7 +45,9 @@ export function ProblemList({ problems, isOwnPage, limit = MAX_SHOWN, action }: 
         <div key={keyOf(problem)} class={TONES[problem.severity] === "bad" ? "callout problem" : "callout"}>
           <Icon name={TONES[problem.severity]} />
           <div>
-            <b>{printable(problem.sentence)}</b> <Advice problem={problem} isOwnPage={isOwnPage} action={action} />
+            <b>{printable(problem.sentence)}</b>{" "}
+            {problem.last_seen_ms_ago !== null && `Last seen ${timeSpan(problem.last_seen_ms_ago)} ago. `}
+            <Advice problem={problem} isOwnPage={isOwnPage} action={action} />
             <Effects effects={problem.effects} action={action} />
           </div>
         </div>

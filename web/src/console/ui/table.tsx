@@ -2,6 +2,7 @@ import type { Column_RowSorting, RowData } from "@tanstack/table-core";
 import { Fragment, type ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { queryParam, setQuery } from "../router";
+import { SelectField } from "./fields";
 import { isNarrow } from "./narrow";
 import { useTableModel, type Column, type Features } from "./table-model";
 import { DETAILS_HEIGHT_PX, LINE_HEIGHT_PX, ROW_HEIGHT_PX, STACK_PADDING_PX, useVirtualRows } from "./virtual-rows";
@@ -40,17 +41,19 @@ interface TableProps<Row> {
 /** A sortable table that renders only the rows in view. */
 export function Table<Row extends RowData>(props: TableProps<Row>) {
   const { name, rowKey, sortParam, isSelected, details } = props;
+  const [localSort, setLocalSort] = useState("");
+  const sort = (sortParam ? queryParam(sortParam) : localSort) || (props.sort ?? "");
+  const sortedBy = sort.replace(/^-/, "");
+
   const columns = useMemo(
-    () => props.columns.filter(({ isSecondary }) => !(isSecondary && isNarrow.value)),
-    [props.columns, isNarrow.value],
+    () => props.columns.filter(({ name, isSecondary }) => !(isSecondary && isNarrow.value) || name === sortedBy),
+    [props.columns, isNarrow.value, sortedBy],
   );
   const minWidth_px = columns.reduce((sum, { width }) => sum + (width ?? MIN_FLEXIBLE_WIDTH_PX), 0);
   const isStacked = isNarrow.value && minWidth_px > MAX_PHONE_WIDTH_PX && !details;
   const rowHeight_px = isStacked ? columns.length * LINE_HEIGHT_PX + STACK_PADDING_PX : ROW_HEIGHT_PX;
 
   const [expandedKey, setExpandedKey] = useState<string | number | null>(null);
-  const [localSort, setLocalSort] = useState("");
-  const sort = (sortParam ? queryParam(sortParam) : localSort) || (props.sort ?? "");
 
   const setSort = (next: string) => {
     if (sortParam) setQuery({ [sortParam]: next });
@@ -98,7 +101,7 @@ export function Table<Row extends RowData>(props: TableProps<Row>) {
   const content_px = rows.length > 0 ? rows.length * rowHeight_px : 2 * ROW_HEIGHT_PX;
   const visible_px = Math.min(content_px, MIN_VISIBLE_ROWS * ROW_HEIGHT_PX) + (isStacked ? 0 : ROW_HEIGHT_PX);
   const minHeight = `${Math.max(visible_px, expanded >= 0 ? 2 * ROW_HEIGHT_PX + DETAILS_HEIGHT_PX : 0) + 2}px`;
-  return (
+  const table = (
     <div class="data-table" ref={scroller} tabindex={0} style={{ minHeight }} onKeyDown={details && onKeyDown}>
       <table
         aria-label={name}
@@ -147,6 +150,24 @@ export function Table<Row extends RowData>(props: TableProps<Row>) {
       {rows.length === 0 && <div class="no-rows">{props.empty ?? "None."}</div>}
     </div>
   );
+  return (
+    <>
+      {isNarrow.value && sortParam && rows.length > 1 && (
+        <SortMenu columns={props.columns} sort={sort} setSort={setSort} />
+      )}
+      {table}
+    </>
+  );
+}
+
+/** Sorts a table on a phone, which hides some headings or all of them. */
+function SortMenu<Row>(props: { columns: Column<Row>[]; sort: string; setSort: (sort: string) => void }) {
+  const { columns, sort, setSort } = props;
+  const orders = columns
+    .filter((column) => "sortBy" in column)
+    .flatMap(({ name }) => [[name, `${name}, ascending`] as const, [`-${name}`, `${name}, descending`] as const]);
+  const options = sort ? orders : [["", "Default"] as const, ...orders];
+  return <SelectField<string> label="Sort by" options={options} value={sort} onChange={setSort} />;
 }
 
 function Heading<Row extends RowData>({

@@ -23,8 +23,16 @@ pub(crate) struct Cell {
 
 /// Formats the time since `time_ms`, which is in milliseconds since the Unix epoch: `5s ago`.
 pub(crate) fn format_age(time_ms: i64) -> String {
-    let age_seconds = u64::try_from(now_ms().saturating_sub(time_ms) / 1000).unwrap_or(0);
-    format!("{} ago", format_duration(Duration::from_secs(age_seconds)))
+    /// A time that is ahead by less is put down to the difference between two clocks.
+    const SKEW_SECONDS: i64 = 60;
+
+    let age_seconds = now_ms().saturating_sub(time_ms) / 1000;
+    let span = |seconds: i64| format_duration(Duration::from_secs(seconds.unsigned_abs()));
+    if age_seconds < -SKEW_SECONDS {
+        format!("in {}", span(age_seconds))
+    } else {
+        format!("{} ago", span(age_seconds.max(0)))
+    }
 }
 
 impl Cell {

@@ -1,6 +1,10 @@
 //! How every command shows a problem.
 
+use std::time::Duration;
+
 use ottla_health::Problem;
+
+use crate::units::format_duration;
 
 /// How many problems of one kind are explained.
 const MAX_PER_KIND: usize = 3;
@@ -37,7 +41,11 @@ fn explain_with_effects(problem: &Problem) -> Vec<String> {
 }
 
 fn headline(problem: &Problem) -> String {
-    format!("{}: {}", problem.kind.name(), problem.sentence)
+    let headline = format!("{}: {}", problem.kind.name(), problem.sentence);
+    match problem.last_seen_ms_ago {
+        Some(age_ms) => format!("{headline} Last seen {} ago.", format_duration(Duration::from_secs(age_ms / 1000))),
+        None => headline,
+    }
 }
 
 /// Describes the first few problems of each kind, and counts the rest.

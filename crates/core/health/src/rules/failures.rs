@@ -78,13 +78,15 @@ enum Cause {
 struct Affected {
     clients: Clients,
     example: ClientError,
+    /// The time since the latest of the errors.
+    age_ms: i64,
 }
 
 pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
     let mut by_cause = BTreeMap::<(&str, Cause), Affected>::new();
     for client in clients.iter().filter(|client| !is_run_by_console(client)) {
         for (cause, error) in current_failures(client) {
-            let first = || Affected { clients: Clients::only(client), example: error.clone() };
+            let first = || Affected { clients: Clients::only(client), example: error.clone(), age_ms: i64::MAX };
             by_cause.entry((&client.user, cause)).or_insert_with(first).add(client, &error);
         }
     }
@@ -122,6 +124,7 @@ fn current_failures(client: &Client) -> Vec<(Cause, ClientError)> {
 impl Affected {
     fn add(&mut self, client: &Client, error: &ClientError) {
         self.clients.ids.insert(client.client_id.clone());
+        self.age_ms = self.age_ms.min(client.reported_at_ms.saturating_sub(error.last_seen_ms));
         self.clients.is_stuck |= !has_progressed_since(error, client) && !is_leftover_lookup(error, client);
 
         match &error.group {
@@ -247,8 +250,8 @@ fn is_leftover_lookup(error: &ClientError, client: &Client) -> bool {
     is_lookup && has_lost_topic && reads_others
 }
 
-fn to_problem(cause: Cause, Affected { clients, example }: Affected) -> Problem {
-    match cause {
+fn to_problem(cause: Cause, Affected { clients, example, age_ms }: Affected) -> Problem {
+    let problem = match cause {
         Cause::Denied { denial, is_admin_request } => Problem::new(DeniedAccess { clients, denial, is_admin_request }),
         Cause::MissingTopic { topic } => Problem::new(MissingTopics { clients, topic }),
         Cause::RejectedRecords { topic, error } => {
@@ -267,7 +270,16 @@ fn to_problem(cause: Cause, Affected { clients, example }: Affected) -> Problem 
         }
         Cause::OutOfRange { topic } => Problem::new(OutOfRange { clients, topic }),
         Cause::RemovedFromGroup { group } => Problem::new(RemovedFromGroup { clients, group }),
+    };
+    with_age(problem, age_ms)
+}
+
+/// Adds the age of an error that is no longer recent, so that a client that has gone is not taken for a running one.
+fn with_age(mut problem: Problem, age_ms: i64) -> Problem {
+    if age_ms >= RECENT_MS {
+        problem.last_seen_ms_ago = Some(age_ms.unsigned_abs());
     }
+    problem
 }
 
 fn check_timestamps(clients: &[Client], problems: &mut Vec<Problem>) {
@@ -301,11 +313,12 @@ pub(super) fn check_logins(logins: &[FailedLogin], problems: &mut Vec<Problem>) 
     for ((listener, user), failures) in by_user {
         let latest = failures.iter().min_by_key(|login| login.age_ms).expect("each entry has a failure");
         let addresses = BTreeSet::from_iter(failures.iter().map(|login| login.address.clone()));
-        problems.push(Problem::new(FailedLogins {
+        let problem = Problem::new(FailedLogins {
             listener: listener.clone(),
             user: user.clone(),
             addresses: addresses.into_iter().collect(),
             reason: latest.reason.clone(),
-        }));
+        });
+        problems.push(with_age(problem, latest.age_ms));
     }
 }

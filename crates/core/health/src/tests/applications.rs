@@ -71,6 +71,17 @@ fn a_failing_application_is_named_but_leaves_the_cluster_healthy() {
 }
 
 #[test]
+fn the_problem_of_clients_that_have_all_fallen_silent_has_its_age() {
+    let age = |ages_ms: [i64; 2]| {
+        let failing = client("pod", error("EndTxn", ErrorCode::ProducerFenced));
+        let clients = ages_ms.map(|age_ms| Client { reported_at_ms: ERROR_MS + age_ms, ..failing.clone() });
+        of_failing_clients(&clients, &[])[0].last_seen_ms_ago
+    };
+    assert_eq!(age([200_000, 90_000]), Some(90_000));
+    assert_eq!(age([200_000, 1_000]), None);
+}
+
+#[test]
 fn errors_that_clients_handle_are_no_problem() {
     for error in [
         error("Produce", ErrorCode::NotLeaderOrFollower),
