@@ -2,7 +2,6 @@
 //!
 //! Any client can choose such a name, so nothing about access may depend on it.
 
-use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::extension::share::PROGRESS_GROUP_SUFFIX;
 
@@ -52,7 +51,6 @@ impl<'a> OwnGroup<'a> {
 pub fn client_purpose(client_id: &str) -> Option<&'static str> {
     match client_id {
         CONSOLE_CLIENT_ID => Some("It sends the requests of Ottla's web console."),
-        LAG_CLIENT_ID => Some("It measures the lag of groups for Ottla's nodes."),
         MIRROR_CLIENT_ID => Some("It copies this cluster for `ottla mirror`."),
         _ => client_id.starts_with(SAMPLE_PREFIX).then_some(SAMPLE_PURPOSE),
     }

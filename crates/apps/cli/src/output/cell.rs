@@ -148,3 +148,14 @@ macro_rules! from_integer {
 }
 
 from_integer!(i16, i32, i64, u16, u32, u64, usize);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_in_the_future_is_no_age_unless_the_clocks_may_differ() {
+        assert!(format_age(now_ms() + 3_600_000).starts_with("in "));
+        assert!(format_age(now_ms() + 5_000).ends_with(" ago"));
+    }
+}
