@@ -230,3 +230,6 @@ export function countPartitions({ partitions, partition_count = partitions.lengt
   const all = count(partition_count, "partition");
   return partitions.length === partition_count ? all : `${partitions.length} of ${all}`;
 }
+
+/** Whether a real cluster lacks a controller, so that its leaders and ISRs are only the last known ones. */
+export const hasStaleMetadata = ({ src, controller }: State) => src === "live" && controller.active === null;

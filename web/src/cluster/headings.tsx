@@ -8,7 +8,7 @@ import { fit, fitName, textWidth } from "../marks/measure";
 import { count, number } from "../text/format";
 import type { GlossaryTerm } from "../text/glossary";
 import { LINE_HEIGHT } from "./client-layout";
-import { countPartitions, type PartialTopic } from "./entities";
+import { countPartitions, hasStaleMetadata, type PartialTopic } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import type { Column, Fact } from "./layout";
 
@@ -87,7 +87,9 @@ export function Headings(layer: Layer) {
       ))}
       {facts.map((fact, index) => {
         if (layer.layout.hide.includes(fact)) return null;
-        const { word, names, values } = FACTS[fact];
+        const { word, values } = FACTS[fact];
+        const names =
+          fact === "isr" && hasStaleMetadata(layer.state) ? ["last known ISR", "last ISR"] : FACTS[fact].names;
         const y = headingsY + PARTITION_Y + (index + 1) * LINE_HEIGHT;
         return (
           <g key={fact} data-word={word}>

@@ -19,6 +19,7 @@ import {
   roleNote,
   hostCaption,
   TRANSACTION_STATES,
+  hasStaleMetadata,
 } from "./entities";
 
 /**
@@ -117,7 +118,10 @@ function TopicTable({ state, topic, onlyReplicas }: { state: State; topic: Topic
       head={["Partition", ...partitions.map((partition) => <Name id={`part:${id}/${partition.id}`} />)]}
       rows={[
         ...brokers,
-        ["ISR", ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none")],
+        [
+          hasStaleMetadata(state) ? "Last known ISR" : "ISR",
+          ...partitions.map(({ isr }) => isr.toSorted((a, b) => a - b).join(", ") || "none"),
+        ],
         ...(onlyReplicas ? [] : positions),
       ]}
     />

@@ -10,6 +10,7 @@ import {
   test,
 } from "../harness/console";
 import { startNode } from "../harness/node";
+import { narration } from "../harness/scene";
 import { test as testAlone } from "../harness/test";
 
 // Shorten the broker session, and leave the election to the test. Tests share a cluster only if their flags match, so
@@ -109,7 +110,11 @@ testAlone(
       await expect(page.getByText("the leaders and ISRs are only the last known ones")).toBeVisible();
       await expect(page.getByRole("main")).not.toContainText(/In sync|Under-replicated/);
 
-      await follow(page, "Events");
+      await follow(page, "Topology");
+      await expect(narration(page)).toContainText("Applications cannot read or write");
+      await expect(page.getByText(/^last (known )?ISR$/)).toBeVisible();
+
+      await page.goto(`${cluster.url}events`);
       await expect(page.getByText("found no active controller").locator("..").first()).toContainText("ongoing");
     } finally {
       await cluster.stop();

@@ -72,6 +72,8 @@ impl Finding for FencedBrokers {
 
 pub(crate) struct UnresponsiveBrokers {
     pub(crate) node: NodeId,
+    /// Whether no controller can move its leaderships.
+    pub(crate) lacks_controller: bool,
 }
 
 impl Finding for UnresponsiveBrokers {
@@ -89,7 +91,8 @@ impl Finding for UnresponsiveBrokers {
     }
 
     fn sentence(&self) -> String {
-        format!("Broker {} is not responding, so requests for its partitions may fail.", self.node)
+        let verb = if self.lacks_controller { "fail" } else { "may fail" };
+        format!("Broker {} is not responding, so requests for its partitions {verb}.", self.node)
     }
 
     fn remedy(&self) -> Remedy {

@@ -12,14 +12,16 @@ use crate::findings::nodes::{DifferentSettings, FencedBrokers, SuspectBrokers, U
 use crate::findings::operations::{HealingBlocked, HealingPaused, HealingPlanned, Maintenance, Removals};
 use crate::findings::quorum::{LaggingVoters, NoController, TooFewVoters};
 use crate::findings::stalls::HungDisks;
+use crate::outage::Outage;
 use crate::problem::Problem;
 use crate::snapshot::{Healing, Liveness, LogDir, Quorum, Snapshot, Voter};
 
 pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
+    let lacks_controller = Outage::of(snapshot).has_stale_metadata();
     for (&node, broker) in &snapshot.brokers {
         match broker.liveness {
             Liveness::Up => problems.extend(check_suspect(snapshot, node)),
-            Liveness::Unresponsive => problems.push(Problem::new(UnresponsiveBrokers { node })),
+            Liveness::Unresponsive => problems.push(Problem::new(UnresponsiveBrokers { node, lacks_controller })),
             Liveness::Fenced | Liveness::Down => problems.push(fenced_broker(snapshot, node, broker.liveness)),
         }
 
@@ -53,7 +55,7 @@ fn fenced_broker(snapshot: &Snapshot, node: NodeId, liveness: Liveness) -> Probl
     targets.retain(|other| snapshot.status(*other).is_last_resort());
 
     let mut has_replicas = false;
-    let mut is_replaceable = snapshot.quorum != Quorum::Leaderless;
+    let mut is_replaceable = !Outage::of(snapshot).has_stale_metadata();
     for partition in snapshot.partitions.iter().filter(|partition| partition.replicas.contains(&node)) {
         has_replicas = true;
         is_replaceable &= partition.leader.is_some() && targets.iter().any(|other| !partition.replicas.contains(other));
