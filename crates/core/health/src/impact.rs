@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ottla_client_core::TopicPartition;
 use ottla_protocol::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
-use crate::findings::names::name_partitions;
+use crate::subject::name_partitions;
 
 const TRANSACTION_TOPIC: &str = "__transaction_state";
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::NodeId;
+use ottla_text::{abbreviate, plural};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -71,4 +72,19 @@ impl fmt::Display for Subject {
             Self::Login { listener, user: None } => write!(f, "listener {listener}"),
         }
     }
+}
+
+/// Such as `orders-0`, or `12 partitions of orders, payments`.
+pub(crate) fn name_partitions(partitions: &[TopicPartition]) -> String {
+    match partitions {
+        [only] => only.to_string(),
+        _ => format!("{} of {}", plural(partitions.len(), "partition"), abbreviate(&topics_of(partitions))),
+    }
+}
+
+/// The partitions of a topic must be adjacent.
+pub(crate) fn topics_of(partitions: &[TopicPartition]) -> Vec<Arc<str>> {
+    let mut topics = Vec::from_iter(partitions.iter().map(|name| Arc::clone(&name.topic)));
+    topics.dedup();
+    topics
 }

@@ -1,11 +1,9 @@
-//! How sentences name nodes, partitions, replicas and causes.
+//! How sentences name nodes, replicas and causes.
 
 use std::fmt;
-use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::NodeId;
-use ottla_text::{abbreviate, plural};
 
 use crate::component::Component;
 use crate::subject::Subject;
@@ -35,21 +33,6 @@ impl fmt::Display for Replica {
 /// Returns a node's description of a cause without its final period, if it has one, so that a sentence can end with it.
 pub(super) fn clause(reason: &str) -> &str {
     reason.trim_end_matches('.')
-}
-
-/// Such as `orders-0`, or `12 partitions of orders, payments`.
-pub(crate) fn name_partitions(partitions: &[TopicPartition]) -> String {
-    match partitions {
-        [only] => only.to_string(),
-        _ => format!("{} of {}", plural(partitions.len(), "partition"), abbreviate(&topics_of(partitions))),
-    }
-}
-
-/// The partitions of a topic must be adjacent.
-pub(super) fn topics_of(partitions: &[TopicPartition]) -> Vec<Arc<str>> {
-    let mut topics = Vec::from_iter(partitions.iter().map(|name| Arc::clone(&name.topic)));
-    topics.dedup();
-    topics
 }
 
 /// Such as `broker 1`, or `brokers 1, 2 and 3`.

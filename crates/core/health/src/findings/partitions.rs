@@ -5,13 +5,13 @@ use ottla_protocol::ids::NodeId;
 use ottla_text::abbreviate;
 use ottla_text::shell::Command;
 
-use super::names::{name_nodes, name_partitions, topics_of};
+use super::names::name_nodes;
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::impact::Impact;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
-use crate::subject::Subject;
+use crate::subject::{Subject, name_partitions, topics_of};
 
 pub(crate) struct OfflinePartitions {
     pub(crate) partitions: Vec<TopicPartition>,
