@@ -47,7 +47,9 @@ function Browser({ topic }: { topic: string }) {
   const selection = { topic, ranges: scan.ranges, filter, ignore_case, read_uncommitted, ...formatsFromUrl() };
   // A partition that has failed may be missing from the ranges. They also include a key's earlier records.
   const canResend = !isTail && !request.latest_per_key && scan.matches > 0 && scan.progress?.failures.length === 0;
-  const noRecords = `No records found.${request.latest_per_key ? " “Latest per key” leaves out records without a key." : ""}`;
+  const noRecords = request.latest_per_key
+    ? "No records found. “Latest per key” leaves out records without a key."
+    : "No records found.";
 
   return (
     <>

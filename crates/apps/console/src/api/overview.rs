@@ -39,7 +39,7 @@ struct Overview {
     /// Whether no controller responds, so that the leaders and ISRs are only the last known ones.
     is_stale: bool,
     brokers: Vec<BrokerSummary>,
-    /// Up to 1,000 partitions: the offline ones, those that do not respond, and then those with the fewest in-sync replicas.
+    /// Up to 1,000 partitions: the worst states first, and then those with the fewest in-sync replicas.
     affected: Vec<AffectedPartition>,
     /// Absent if backups are off, and without DESCRIBE on the cluster.
     backup: Option<BackupStatus>,
