@@ -110,7 +110,10 @@ pub(crate) fn same_passwords(records: &[Record]) -> Vec<(usize, usize)> {
 /// Returns the users whose passwords the events change, if they all do that in the same way.
 pub(crate) fn users_of_passwords<'a>(records: &[&'a Record]) -> Option<BTreeSet<&'a str>> {
     let first = records.first().filter(|record| is_credential(record))?;
-    records.iter().map(|record| record.text("user").filter(|_| record.kind == first.kind)).collect()
+    if records.iter().any(|record| record.kind != first.kind) {
+        return None;
+    }
+    records.iter().map(|record| record.text("user")).collect()
 }
 
 fn is_credential(record: &Record) -> bool {
