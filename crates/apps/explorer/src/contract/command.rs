@@ -129,7 +129,7 @@ pub enum Command {
     /// the preferred leader first. In a topic, each partition starts at the next of these brokers.
     Reassign {
         target: Target,
-        /// Defaults to all brokers.
+        /// Defaults to the brokers that are running and unfenced, and as many others as `rf` needs.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         brokers: Vec<i32>,
         /// Defaults to the number of `brokers` if they are given for a partition, and otherwise to the topic's.

@@ -5,7 +5,7 @@ use ottla_protocol::ids::NodeId;
 
 use super::actions::Action;
 use super::{Simulation, admin};
-use crate::contract::{Code, Id, LIMITS, Part, RequestError, Target, check_range};
+use crate::contract::{Code, Id, LIMITS, Part, RequestError, State, Target, check_range};
 use crate::observer::newest_image;
 
 impl Simulation {
@@ -32,7 +32,7 @@ impl Simulation {
             }
         }
 
-        let brokers = if brokers.is_empty() { state.assignable_brokers() } else { brokers.to_vec() };
+        let brokers = if brokers.is_empty() { default_brokers(state, rf) } else { brokers.to_vec() };
         if rf > brokers.len() {
             return Err(Code::Rejected.error(format!("Replication factor {rf} needs {rf} brokers.")));
         }
@@ -52,12 +52,11 @@ impl Simulation {
         }
         let Some((_, image)) = newest_image(&self.sim) else { return };
 
-        let brokers = state.assignable_brokers();
         let mut assignments = Vec::new();
         for topic in image.topics.iter() {
             for (id, partition) in topic.iter() {
                 drained.retain(|broker| !partition.replicas.contains(&NodeId::new(*broker)));
-                let replicas = moved_onto(&brokers, partition, assignments.len());
+                let replicas = moved_off_draining(state, partition, assignments.len());
                 assignments.extend(replicas.map(|replicas| (Part::of(&topic.name, id.get()), replicas)));
             }
         }
@@ -69,13 +68,33 @@ impl Simulation {
     }
 }
 
-/// Returns an assignment that uses only `brokers`, or `None` if the partition already has or is moving to one. The
-/// replicas on other brokers are replaced if possible, and dropped otherwise. `turn` rotates the replacements.
-fn moved_onto(brokers: &[i32], partition: &Partition, turn: usize) -> Option<Vec<i32>> {
+/// Whether a replica on this broker can catch up. A reassignment does not finish until its replicas have.
+fn is_available(state: &State, broker: i32) -> bool {
+    state.brokers.iter().any(|it| it.id == broker && it.is_running && !it.is_fenced)
+}
+
+/// Returns the available brokers, and as many of the others as the replication factor `rf` needs.
+fn default_brokers(state: &State, rf: usize) -> Vec<i32> {
+    let mut brokers = state.assignable_brokers();
+    let available = brokers.iter().filter(|broker| is_available(state, **broker)).count();
+
+    brokers.sort_by_key(|broker| !is_available(state, *broker));
+    brokers.truncate(available.max(rf));
+    brokers
+}
+
+/// Returns an assignment without draining brokers, or `None` if the partition already has or is moving to one. Their
+/// replicas are replaced if possible, and dropped otherwise. `turn` rotates the replacements.
+fn moved_off_draining(state: &State, partition: &Partition, turn: usize) -> Option<Vec<i32>> {
+    let brokers = state.assignable_brokers();
     let target = partition.replicas.iter().filter(|it| !partition.removing.contains(it));
     let target: Vec<i32> = target.map(|it| it.get()).collect();
+
     let rotated = brokers.iter().cycle().skip(turn).take(brokers.len());
-    let mut spare = rotated.filter(|broker| !target.contains(broker));
+    let mut spare: Vec<&i32> = rotated.filter(|broker| !target.contains(broker)).collect();
+    spare.sort_by_key(|broker| !is_available(state, **broker));
+
+    let mut spare = spare.into_iter();
     let moved = target.iter().filter_map(|broker| if brokers.contains(broker) { Some(broker) } else { spare.next() });
     let moved: Vec<i32> = moved.copied().collect();
     (moved != target).then_some(moved)

@@ -45,6 +45,33 @@ fn reassigning_a_topic_changes_its_replication_factor() {
 }
 
 #[test]
+fn lowering_the_replication_factor_drops_a_crashed_broker() {
+    for rf in [1, 2] {
+        let mut player = player(spec());
+        player.execute_slowly([send(5), fault("crash", "broker:3")]);
+        player.run_for(10 * SECOND);
+
+        player.execute_slowly([json!({ "type": "reassign", "target": "topic:orders", "rf": rf })]);
+        player.run_for(2 * SECOND);
+
+        let assignments = assignments(&player);
+        assert!(assignments.iter().all(|it| it.len() == rf && !it.contains(&3)), "{assignments:?}");
+    }
+}
+
+#[test]
+fn removed_broker_is_not_replaced_by_a_crashed_one() {
+    let mut player = player(spec());
+    let add = json!({ "type": "add", "what": "broker" });
+    player.execute_slowly([send(5), add.clone(), add, fault("crash", "broker:4")]);
+
+    player.execute_slowly([json!({ "type": "remove", "target": "broker:2" })]);
+    player.run_for(2 * SECOND);
+
+    assert_eq!(assignments(&player), [[1, 5, 3], [5, 3, 1], [3, 1, 5]]);
+}
+
+#[test]
 fn removed_broker_hands_over_its_replicas_and_its_coordinators() {
     let mut player = player(spec());
     let remove = |broker: i32| json!({ "type": "remove", "target": format!("broker:{broker}") });
