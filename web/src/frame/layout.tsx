@@ -7,12 +7,14 @@ import { FillHeight } from "../marks/height";
 import { Bar } from "../shell/bar";
 import { useTitle } from "../shell/route";
 import { NarrationHeading } from "../shell/narration";
+import type { Claims } from "../simulation/claim";
 import type { NarrationText } from "../text/format";
 import { useKeys } from "../controls/keys";
 
 interface LayoutProps {
   title: string;
   text: NarrationText;
+  claims?: Claims;
   selected: Signal<Id | null>;
   isBusy?: boolean;
   /** Whether the scenario has finished its last step. */
@@ -51,7 +53,12 @@ export function Layout(props: LayoutProps) {
         </button>
         <Bar>{tools}</Bar>
         {props.sidebar}
-        <main class="scene" aria-busy={isBusy} data-ended={hasEnded ? "" : undefined}>
+        <main
+          class="scene"
+          aria-busy={isBusy}
+          data-claims={props.claims?.join(";")}
+          data-ended={hasEnded ? "" : undefined}
+        >
           <NarrationHeading text={text} />
           {notice}
           <div class={props.isAtStandstill ? "stage at-standstill" : "stage"} ref={stageRef} tabindex={-1}>

@@ -25,6 +25,7 @@ import { summaryOf } from "../shell/summaries";
 import { withoutAmounts, type NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
 import { commandsFor } from "../simulation/change";
+import type { Claims } from "../simulation/claim";
 import type { Player } from "../simulation/player";
 import type { StageProps, View } from "../simulation/view";
 import { CopyLink } from "./copy-link";
@@ -41,6 +42,7 @@ type Slot<T = ComponentChildren> = (view: View) => T;
 export interface SceneProps {
   player: Player;
   title: string;
+  claims: Claims;
   narration: Slot<NarrationText>;
   stage: Slot;
   /** The drawing for each of two compared runs. Default: the cluster drawing. */
@@ -84,6 +86,7 @@ export function Scene(props: SceneProps) {
     <CommandContext.Provider value={sendCommands}>
       <Layout
         title={title}
+        claims={props.claims}
         selected={player.selected}
         isBusy={(!view && !failure) || player.isBusy.value}
         hasEnded={Boolean(view?.state.ending)}

@@ -10,6 +10,7 @@ import { LogScroller } from "../panel/log-scroller";
 import { SelectionDetails } from "../panel/selection";
 import { EmbedButton } from "../shell/embed";
 import { IS_EMBEDDED, pagePath } from "../shell/route";
+import type { Claims } from "../simulation/claim";
 import type { Player } from "../simulation/player";
 import { SendButton, StateContext } from "./controls";
 import { useInView } from "./in-view";
@@ -32,6 +33,7 @@ export type DetailsProps = ComponentProps<typeof SelectionDetails> & { player: P
 interface FigureProps {
   /** The accessible name. */
   name: string;
+  claims: Claims;
   script: Script;
   /** The steps of the script to show. Default: all. */
   narrationSteps?: NarrationStep[];
@@ -104,6 +106,7 @@ export function Figure(props: FigureProps) {
       data-embedded={
         IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined
       }
+      data-claims={props.claims.join(";")}
       aria-label={name}
       aria-busy={isRecording || Boolean(player?.isBusy.value)}
     >

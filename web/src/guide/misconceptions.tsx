@@ -187,6 +187,7 @@ export function Misconceptions() {
         </p>
         <FigureWithSetting
           name="acks=all with an ISR of one"
+          claims={["the high watermark waits for the ISR"]}
           script={isrOfOne}
           drawing={drawing}
           setting="Minimum ISR size"
@@ -211,6 +212,7 @@ export function Misconceptions() {
         </p>
         <FigureWithSetting
           name="Fetching from followers"
+          claims={["a consumer fetches from the leader or its own rack"]}
           script={nearest}
           drawing={Racks}
           setting="The consumer’s rack"
@@ -239,6 +241,7 @@ export function Misconceptions() {
         </p>
         <FigureWithSetting
           name="Unclean leader election"
+          claims={["only an unclean election loses acknowledged records", "the high watermark waits for the ISR"]}
           script={unclean}
           drawing={drawing}
           setting="Unclean leader election"
@@ -267,6 +270,7 @@ export function Misconceptions() {
         </p>
         <FigureWithSetting
           name="The cost of a rebalance"
+          claims={["one partition, one consumer"]}
           script={storm}
           drawing={Members}
           controls={null}

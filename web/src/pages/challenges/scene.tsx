@@ -38,6 +38,7 @@ export function ChallengeScene({ slug }: { slug: string }) {
       <Scene
         player={player}
         title={spec?.name ?? summaryOf(route)?.title ?? "Challenge"}
+        claims={["a crash keeps the log"]}
         narration={(view) => narration(view).text}
         stage={(view) => Stage && <Stage view={view} highlight={narration(view).highlight} />}
         settings={() => attempt && <Moves {...attempt} />}

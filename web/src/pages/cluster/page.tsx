@@ -32,6 +32,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Cluster"
+      claims={["a crash keeps the log", "one partition, one consumer"]}
       panel={() => <About />}
       narration={(view) => narrate(view).text}
       stage={(view) => (

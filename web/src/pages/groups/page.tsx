@@ -44,6 +44,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Groups"
+      claims={["one partition, one consumer"]}
       narration={(view) => narrate(view).text}
       stage={(view) => <Assignment view={view} highlight={narrate(view).highlight} />}
       settings={() => group && <SettingsSentence group={group} player={player} />}

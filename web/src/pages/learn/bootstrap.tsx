@@ -61,6 +61,7 @@ export function Bootstrap() {
       </p>
       <Figure
         name="A client connects to every leader"
+        claims={["only its leader takes a record"]}
         script={script}
         drawing={Connections}
         controls={<CommandButton label="Send to every partition" commands={sendToAll} />}

@@ -69,6 +69,7 @@ export function Compaction() {
       </p>
       <Figure
         name="The cleaner keeps the latest record for each key"
+        claims={["compaction keeps a key’s latest record", "a record keeps its offset"]}
         script={script}
         drawing={CompactedLog}
         controls={<RecordFields initial={["cy", "Nice"]} canDelete />}

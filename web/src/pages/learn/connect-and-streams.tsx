@@ -130,6 +130,7 @@ export function ConnectAndStreams() {
       </p>
       <FigureWithSetting
         name="A source connector restarts from its source offset"
+        claims={["a side effect is never undone", "an upsert takes effect once"]}
         script={sourceCrash}
         drawing={Pipeline}
         controls={<FaultButton target={connector} />}
@@ -160,6 +161,7 @@ export function ConnectAndStreams() {
       </Definitions>
       <Figure
         name="A pipeline from a database to a warehouse"
+        claims={["read_committed hides open and aborted records"]}
         script={pipeline}
         drawing={Pipeline}
         controls={<FaultButton target="cons:aggregator/C1" labels={["Crash aggregator", "Restart aggregator"]} />}

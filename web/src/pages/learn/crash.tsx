@@ -31,7 +31,12 @@ export function Crash() {
         the ISR, and increments the <i>leader epoch</i>. The figure crashes the leader once. Use the power switches to
         find out how many crashes the partition survives.
       </p>
-      <Figure name="A leader crashes and a follower takes over" script={script} drawing={drawing} />
+      <Figure
+        name="A leader crashes and a follower takes over"
+        claims={["a crash keeps the log", "only an unclean election loses acknowledged records"]}
+        script={script}
+        drawing={drawing}
+      />
       <p>
         Clients are not notified of the election. Their requests fail or time out, so they request new metadata from any
         broker and retry at the new leader.

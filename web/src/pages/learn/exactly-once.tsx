@@ -158,6 +158,7 @@ export function ExactlyOnce() {
       </p>
       <FigureWithSetting
         name="A retry after a lost ack"
+        claims={["idempotence appends a retry once"]}
         script={lostAck}
         drawing={Logs}
         controls={
@@ -207,6 +208,7 @@ export function ExactlyOnce() {
       </Definitions>
       <FigureWithSetting
         name="A transaction commits and another is aborted"
+        claims={["read_committed hides open and aborted records"]}
         script={transactions}
         drawing={Pipeline}
         controls={<ManualControls target={processor} />}
@@ -258,6 +260,7 @@ export function ExactlyOnce() {
       </p>
       <Figure
         name="A side effect outside the transaction"
+        claims={["a side effect is never undone", "read_committed hides open and aborted records"]}
         script={sideEffect}
         drawing={Pipeline}
         controls={<ManualControls target={processor} />}

@@ -61,6 +61,7 @@ export function Fsync() {
       </p>
       <FigureWithSetting
         name="A power loss erases the page cache"
+        claims={["a power loss keeps only what is on the disk"]}
         script={script}
         drawing={Disks}
         controls={

@@ -52,6 +52,7 @@ export function Groups() {
       </ul>
       <FigureWithSetting
         name="A consumer group divides three partitions"
+        claims={["one partition, one consumer"]}
         script={script}
         drawing={Members}
         controls={null}

@@ -50,6 +50,7 @@ export function Keys() {
       </p>
       <FigureWithSetting
         name="Keys determine partitions"
+        claims={["one key, one partition"]}
         script={script}
         drawing={(props) => <Logs {...props} showsFormula />}
         controls={<KeyField initial="zoe" />}

@@ -80,6 +80,7 @@ export function Offsets() {
       </Definitions>
       <Figure
         name="Position, committed offset and lag"
+        claims={["the lag is what follows the committed offset", "an early commit is not at-least-once"]}
         script={script}
         drawing={drawing}
         controls={<ManualControls target={target} />}

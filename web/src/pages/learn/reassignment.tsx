@@ -82,7 +82,12 @@ export function Reassignment() {
         has joined the ISR does the controller <i>remove</i> the old one. The same procedure changes a topic’s
         replication factor, or empties a broker that you want to retire.
       </p>
-      <Figure name="A replica moves to a new broker" script={move} drawing={Placement} />
+      <Figure
+        name="A replica moves to a new broker"
+        claims={["a move adds a replica before it removes one", "a crash keeps the log"]}
+        script={move}
+        drawing={Placement}
+      />
       <p>
         A real partition can hold hundreds of gigabytes, and copying them competes with your clients for the network and
         the disks. Set a <i>throttle</i>, a limit in bytes per second. It must be higher than the rate at which the
@@ -101,6 +106,7 @@ export function Reassignment() {
       </p>
       <Figure
         name="Leadership returns to the preferred leader"
+        claims={["a move adds a replica before it removes one", "a crash keeps the log"]}
         script={restart}
         drawing={Placement}
         controls={

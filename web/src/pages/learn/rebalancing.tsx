@@ -47,7 +47,13 @@ export function Rebalancing() {
         members. A rebalance also occurs when a consumer joins or leaves, and when partitions are added to the topic. In
         the figure, compare switching a consumer off with removing it, which lets it say goodbye.
       </p>
-      <Figure name="A consumer crashes and its group rebalances" script={script} drawing={Members} controls={null} />
+      <Figure
+        name="A consumer crashes and its group rebalances"
+        claims={["one partition, one consumer"]}
+        script={script}
+        drawing={Members}
+        controls={null}
+      />
       <Watch at="takeOver">Watch a crashed consumer’s partition being reassigned</Watch>
       <h2>Rebalance protocols</h2>
       <Definitions>

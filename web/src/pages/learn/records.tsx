@@ -48,6 +48,7 @@ export function Records() {
       </Definitions>
       <Figure
         name="The parts of a record"
+        claims={["a record keeps its offset"]}
         script={script}
         drawing={RecordParts}
         controls={<RecordFields initial={["ann", "1 cake"]} />}

@@ -56,7 +56,12 @@ export function Replication() {
         record that could disappear when another in-sync replica becomes the leader. To hold a record above the high
         watermark, cut a follower’s link with the scissors, and send.
       </p>
-      <Figure name="Three replicas of one partition" script={script} drawing={drawing} />
+      <Figure
+        name="Three replicas of one partition"
+        claims={["the high watermark waits for the ISR"]}
+        script={script}
+        drawing={drawing}
+      />
       <h2>Acknowledgments</h2>
       <CommonBelief>
         that followers send acks to the leader. They send only fetch requests. A fetch for offset 9 tells the leader

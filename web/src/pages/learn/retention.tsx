@@ -52,6 +52,7 @@ export function Retention() {
       </p>
       <Figure
         name="Retention deletes old segments"
+        claims={["a record keeps its offset"]}
         script={script}
         drawing={(props) => <Logs {...props} showsSegments />}
         controls={

@@ -161,6 +161,7 @@ export function Schemas() {
       </Definitions>
       <FigureWithSetting
         name="The producer is upgraded before the consumer"
+        claims={["full compatibility keeps records readable"]}
         script={evolution}
         drawing={Pipeline}
         controls={
@@ -190,6 +191,7 @@ export function Schemas() {
       </p>
       <FigureWithSetting
         name="A poison pill"
+        claims={["a poison pill blocks a consumer that crashes"]}
         script={poisonPill}
         drawing={Pipeline}
         controls={

@@ -71,7 +71,13 @@ export function Speed() {
         same partition, and sends them as one batch. The busier the producer is, the fuller its batches are, up to{" "}
         <code>batch.size</code> (16 KiB).
       </p>
-      <Figure name="Records share a batch" script={script} drawing={Batches} controls={<Sliders />} />
+      <Figure
+        name="Records share a batch"
+        claims={["a batch has one header"]}
+        script={script}
+        drawing={Batches}
+        controls={<Sliders />}
+      />
       <h2>It compresses once</h2>
       <p>
         One order hardly compresses, but a hundred orders repeat the same field names a hundred times. With{" "}

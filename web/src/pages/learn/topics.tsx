@@ -63,7 +63,13 @@ export function Topics() {
         Send records to different partitions, and watch each <i>log end offset</i> (LEO), the offset that the next
         record will receive. Records are never edited in place; to correct one, append another.
       </p>
-      <Figure name="The partitions of a topic" script={script} drawing={Logs} controls={<Controls />} />
+      <Figure
+        name="The partitions of a topic"
+        claims={["a record keeps its offset"]}
+        script={script}
+        drawing={Logs}
+        controls={<Controls />}
+      />
       <CommonBelief>
         that Kafka keeps a topic in order. It keeps each partition in order. A topic has a total order only if it has
         one partition.

@@ -40,6 +40,7 @@ export default function Page() {
     <Scene
       player={player}
       title="One record"
+      claims={["a crash keeps the log"]}
       narration={(view) => narrate(view).text}
       stage={(view) => <Stage view={view} highlight={narrate(view).highlight} />}
       time={(view) => <StepTimeline view={view} player={player} />}

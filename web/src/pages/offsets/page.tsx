@@ -40,6 +40,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Offsets"
+      claims={["the lag is what follows the committed offset", "an early commit is not at-least-once"]}
       narration={narrate}
       stage={(view) => <Stage view={view} highlight={null} />}
       settings={() => props && <SettingsSentence {...props} />}

@@ -23,6 +23,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Transactions"
+      claims={["read_committed hides open and aborted records"]}
       narration={(view) => narrate(view).text}
       stage={(view) => <Stage view={view} highlight={narrate(view).highlight} />}
       settings={({ state }) => <SettingsSentence state={state} player={player} />}

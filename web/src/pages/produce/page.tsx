@@ -102,6 +102,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Producing"
+      claims={["a record keeps its offset"]}
       // The first record is sent as the page opens, so the instruction would only flash.
       narration={(view) => (view.state.ledger.sent === 0 && player.isBusy.value ? ["", ""] : narrate(view))}
       stage={(view) => <Stage view={view} />}

@@ -58,6 +58,7 @@ export default function Page() {
     <Scene
       player={player}
       title="Replication"
+      claims={["the high watermark waits for the ISR", "a crash keeps the log"]}
       narration={(view) => narrate(view, hasUnsafeReader).text}
       stage={(view) => (
         <Stage view={view} highlight={narrate(view, hasUnsafeReader).highlight} hasUnsafeReader={hasUnsafeReader} />

@@ -30,6 +30,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
     <Scene
       player={player}
       title={spec?.name ?? summaryOf(route)?.title ?? "Scenario"}
+      claims={["a crash keeps the log"]}
       narration={narration}
       stage={(view) => Stage && <Stage view={view} highlight={narrate(view).highlight} />}
       comparedStage={isAboutSkew ? Stage : undefined}

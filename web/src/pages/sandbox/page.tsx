@@ -32,6 +32,11 @@ export default function Page() {
     <Scene
       player={player}
       title="Sandbox"
+      claims={[
+        "a crash keeps the log",
+        "one partition, one consumer",
+        "a replication factor is in effect or explained",
+      ]}
       narration={(view) => narrate(view).text}
       stage={(view) => (
         <ClusterStage

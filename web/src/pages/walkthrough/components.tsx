@@ -2,6 +2,7 @@ import type { ComponentChildren, ComponentType } from "preact";
 import { failoverOf, Members, offsetsOf, replicasOf } from "../../guide/drawings";
 import type { DrawingProps } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
+import type { Claims } from "../../simulation/claim";
 import { type NARRATION_STEPS, FOLLOWED } from "./run";
 
 interface Component {
@@ -12,6 +13,7 @@ interface Component {
   how: ComponentChildren;
   /** Completes the sentence "Watch for ...". */
   watch: string;
+  claims: Claims;
   drawing: ComponentType<DrawingProps>;
 }
 
@@ -30,6 +32,7 @@ export const COMPONENTS: Component[] = [
     ),
     watch:
       "a keyed record moving through partitioning, batching and the produce request before the leader’s log changes.",
+    claims: ["a record keeps its offset"],
     drawing: (props) => <Logs {...props} showsFormula />,
   },
   {
@@ -44,6 +47,7 @@ export const COMPONENTS: Component[] = [
       </>
     ),
     watch: "the leader’s log end offset, which increases only when the request arrives.",
+    claims: ["the high watermark waits for the ISR"],
     drawing: replicasOf(FOLLOWED),
   },
   {
@@ -58,6 +62,7 @@ export const COMPONENTS: Component[] = [
       </>
     ),
     watch: "the followers fetching the record until their log end offsets match the leader’s.",
+    claims: ["the high watermark waits for the ISR"],
     drawing: replicasOf(FOLLOWED),
   },
   {
@@ -72,6 +77,7 @@ export const COMPONENTS: Component[] = [
       </>
     ),
     watch: "Broker 3 leaving and rejoining the ISR, which the bracket on the right marks.",
+    claims: ["the high watermark waits for the ISR"],
     drawing: replicasOf(FOLLOWED),
   },
   {
@@ -80,6 +86,7 @@ export const COMPONENTS: Component[] = [
     why: "The controller manages the cluster’s metadata and administrative actions, such as creating a topic. It alone decides which replica leads each partition. In Kafka 4.x, it is the active member of a KRaft (Kafka Raft) quorum, which can run on dedicated nodes or together with brokers. With ZooKeeper, one of the brokers had this role, and was called the controller broker.",
     how: "The controller receives heartbeats from every broker. When a broker’s session expires, the controller fences that broker and elects an in-sync follower for each partition that the broker led. If only the broker’s process dies, Ottla detects the closed connection and fences the broker immediately, whereas Apache Kafka still waits for the session timeout.",
     watch: "the order of events: the heartbeats stop, the session expires, and only then does the election occur.",
+    claims: ["only an unclean election loses acknowledged records"],
     drawing: failoverOf(FOLLOWED),
   },
   {
@@ -88,6 +95,7 @@ export const COMPONENTS: Component[] = [
     why: "A consumer group scales consumption by distributing a topic’s partitions across several instances of an application, which process records concurrently.",
     how: "The consumers subscribe to the topic, and each partition is assigned to exactly one consumer. Each consumer fetches committed records, those below the high watermark, from the leaders of its partitions.",
     watch: "the throughput with one, two and three consumers.",
+    claims: ["one partition, one consumer"],
     drawing: Members,
   },
   {
@@ -102,6 +110,7 @@ export const COMPONENTS: Component[] = [
       </>
     ),
     watch: "the position advancing at the poll, and the committed offset advancing only after processing.",
+    claims: ["the lag is what follows the committed offset"],
     drawing: offsetsOf(FOLLOWED),
   },
   {
@@ -116,6 +125,7 @@ export const COMPONENTS: Component[] = [
       </>
     ),
     watch: "the committed offset reaching the log end offset: 42 minus 42 equals zero lag.",
+    claims: ["the lag is what follows the committed offset"],
     drawing: offsetsOf(FOLLOWED, { isLogOnly: true }),
   },
 ];

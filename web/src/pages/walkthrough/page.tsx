@@ -34,7 +34,7 @@ export default function Page() {
         This walkthrough explains eight components and why they exist. Their figures show one continuous run of a
         cluster with three brokers, and follow partition P1 of the topic <code>orders</code>.
       </p>
-      {COMPONENTS.map(({ id, title, why, how, watch, drawing }, index) => (
+      {COMPONENTS.map(({ id, title, why, how, watch, claims, drawing }, index) => (
         <section id={id}>
           <h2>
             <small class="kicker">
@@ -49,6 +49,7 @@ export default function Page() {
           </div>
           <Figure
             name={title}
+            claims={claims}
             script={SCRIPT}
             narrationSteps={NARRATION_STEPS[id]}
             drawing={drawing}

@@ -9,6 +9,7 @@ import { type DrawingProps, Figure } from "../../../guide/figure";
 import { CommonBelief, Link } from "../../../guide/prose";
 import type { Script } from "../../../guide/script";
 import { IS_SITE } from "../../../shell/site";
+import type { Claims } from "../../../simulation/claim";
 import { Concepts } from "./concepts";
 import * as designs from "./designs";
 import { PlainDetails } from "./details";
@@ -23,6 +24,7 @@ const GroupSketch = (props: DrawingProps) => <Sketch {...props} hasGroup />;
 
 interface DesignProps {
   name: string;
+  claims: Claims;
   script: Script;
   kinds: ControlKind[];
   drawing?: typeof FirstSketch;
@@ -42,6 +44,7 @@ export function Introduction() {
       </p>
       <Figure
         name="One log"
+        claims={["a record keeps its offset"]}
         script={designs.ONE_LOG}
         drawing={FirstSketch}
         kinds={[]}
@@ -74,7 +77,12 @@ export function Introduction() {
         number of records past the bookmark is its <dfn>lag</dfn>.
       </p>
       <p>Switch billing off with its power button, wait a moment, and switch it on again.</p>
-      <Design name="Two consumers" script={designs.READERS} kinds={["consumerPower"]} />
+      <Design
+        name="Two consumers"
+        claims={["a record keeps its offset", "the lag is what follows the committed offset"]}
+        script={designs.READERS}
+        kinds={["consumerPower"]}
+      />
       <CommonBelief>
         that Kafka is a message queue. A queue deletes a message once it is consumed. A log keeps it, for a week by
         default.
@@ -90,7 +98,12 @@ export function Introduction() {
         Charging a card takes about a third of a second. That was fine until the shop became popular. The slider sets
         how many records it sends per second.
       </p>
-      <Design name="One consumer falls behind" script={designs.OVERLOADED} kinds={["rate"]} />
+      <Design
+        name="One consumer falls behind"
+        claims={["the lag is what follows the committed offset"]}
+        script={designs.OVERLOADED}
+        kinds={["rate"]}
+      />
       <p>
         Nothing fails, and yet each shopper waits longer than the last. A second copy of billing would not help: with a
         bookmark of its own, it would charge everyone again.
@@ -100,7 +113,12 @@ export function Introduction() {
         <dfn>partitions</dfn>, here P0 to P2, and together they form a <dfn>topic</dfn>. The producer deals the records
         out in turn, like cards. One of the consumers, C2, has just been off for three seconds.
       </p>
-      <Design name="Records are dealt out in turn" script={designs.IN_TURN} kinds={["consumerPower"]} />
+      <Design
+        name="Records are dealt out in turn"
+        claims={["the partitions take turns"]}
+        script={designs.IN_TURN}
+        kinds={["consumerPower"]}
+      />
       <p>
         Three consumers are fast enough, but we have broken something. One shopper’s records are now spread over three
         logs, and nothing keeps those logs in step. While C2 was away, the others ran ahead. “Cancel my order” can now
@@ -113,7 +131,12 @@ export function Introduction() {
         scrambles it into a number, and that number picks the partition. Here is the same pause again. Watch where each
         letter goes, or send your own name a few times.
       </p>
-      <Design name="The key picks the partition" script={designs.BY_KEY} kinds={["consumerPower"]}>
+      <Design
+        name="The key picks the partition"
+        claims={["one key, one partition"]}
+        script={designs.BY_KEY}
+        kinds={["consumerPower"]}
+      >
         <KeyField initial="uma" />
       </Design>
       <p>
@@ -126,7 +149,12 @@ export function Introduction() {
         With three machines, we have three times as many that can fail. Let’s leave the consumers aside for a moment and
         pull a plug.
       </p>
-      <Design name="A broker is off" script={designs.BROKER_DOWN} kinds={["brokerPower"]} />
+      <Design
+        name="A broker is off"
+        claims={["a crash keeps the log", "one key, one partition"]}
+        script={designs.BROKER_DOWN}
+        kinds={["brokerPower"]}
+      />
       <p>
         The producer cannot send those shoppers’ records elsewhere without mixing up their order, so it holds on to
         them. Switch Broker 2 on, and they pour in. We were lucky: had its disk died, P1 would be gone for good.
@@ -139,7 +167,12 @@ export function Introduction() {
         acknowledgment that the record is safe.
       </p>
       <p>All this takes a few milliseconds, so send a record and watch it in slow motion.</p>
-      <Design name="Three replicas" script={designs.REPLICATED} kinds={["brokerPower"]}>
+      <Design
+        name="Three replicas"
+        claims={["a crash keeps the log", "without a controller, the leader stays"]}
+        script={designs.REPLICATED}
+        kinds={["brokerPower"]}
+      >
         <SendButton />
       </Design>
       <p>
@@ -161,6 +194,7 @@ export function Introduction() {
       </p>
       <Design
         name="The controller elects a leader"
+        claims={["a crash keeps the log", "only an unclean election loses acknowledged records"]}
         script={designs.CONTROLLED}
         kinds={["brokerPower"]}
         drawing={ControllerSketch}
@@ -177,7 +211,12 @@ export function Introduction() {
 
       <h2>A consumer dies</h2>
       <p>Back to billing, where each consumer is still tied to one partition.</p>
-      <Design name="A consumer is off" script={designs.CONSUMER_DOWN} kinds={["consumerPower"]} />
+      <Design
+        name="A consumer is off"
+        claims={["one partition, one consumer", "the lag is what follows the committed offset"]}
+        script={designs.CONSUMER_DOWN}
+        kinds={["consumerPower"]}
+      />
       <p>
         We have seen this problem before, and the same trick works. The consumers form a <dfn>consumer group</dfn>, and
         send heartbeats to one of the brokers, their <dfn>group coordinator</dfn>. Whenever one joins, leaves or falls
@@ -186,6 +225,7 @@ export function Introduction() {
       </p>
       <Design
         name="A consumer group rebalances"
+        claims={["one partition, one consumer"]}
         script={designs.GROUP}
         kinds={["consumerPower", "members"]}
         drawing={GroupSketch}
@@ -209,7 +249,13 @@ export function Introduction() {
         offset that its next record will get, and <code>acks=all</code> is the producer’s request to wait for the whole
         ISR. Step in whenever you like: the scissors cut a network link, and the hourglass slows it.
       </p>
-      <Figure name="The lifecycle of a record in a cluster" script={LIFECYCLE} drawing={Cluster} appearance="wide" />
+      <Figure
+        name="The lifecycle of a record in a cluster"
+        claims={["one key, one partition", "a crash keeps the log"]}
+        script={LIFECYCLE}
+        drawing={Cluster}
+        appearance="wide"
+      />
       <p>
         It would have been a bewildering picture to start with, but each part is there because something broke without
         it. The same design carries <Link to="explore/sandbox?variant=payments">payments</Link>,{" "}
