@@ -22,7 +22,7 @@ interface SwitchProps extends Point {
 export function PowerSwitch(props: SwitchProps & { kind: ControlKind; name?: string; fault?: Fault }) {
   const { kind, target, faults, name = nameOf(target), fault = "crash", ...at } = props;
   const send = useCommands(kind);
-  const isOn = !faults.some(({ fault }) => endsProcess(fault));
+  const isOn = !faults.some((active) => active.fault === fault || endsProcess(active.fault));
   return (
     send && (
       <DrawnButton

@@ -31,7 +31,7 @@ export function Racks({ moment: { state, partition, billing }, highlight }: Draw
               y={rowY(id)}
               pitch={Math.floor((right - 126) / CELLS)}
               height={id === leader ? 26 : 18}
-              first={0}
+              first={Math.max(0, partition(0).leo - CELLS)}
               end={leo ?? 0}
               hw={hw}
               isLeader={id === leader}

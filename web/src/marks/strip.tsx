@@ -43,7 +43,9 @@ export interface StripProps extends Point {
 
 /** Draws the tail of a log as a row of cells, which scrolls as `first` advances. `y` is the vertical center. */
 export function Strip(props: StripProps) {
-  const { x, y, pitch, height, first, start = 0, end, isLeader, hw = Infinity, highlight = [], cells = [] } = props;
+  const { x, y, pitch, height, start = 0, end, isLeader, hw = Infinity, highlight = [], cells = [] } = props;
+  // A log that the others have left behind keeps its last record in view, or it would look empty.
+  const first = start < end ? Math.min(props.first, end - 1) : props.first;
   const ref = useScroll(x - first * pitch, pitch);
   const from = Math.max(first, start);
   const offsets = range(from, end);

@@ -19,6 +19,8 @@ import { Sketch } from "./sketch";
 import "./intro.css";
 
 const FirstSketch = (props: DrawingProps) => <Sketch {...props} isFirst />;
+// A broker that restarts registers with the controller, which then elects a leader. A frozen one simply carries on.
+const UncontrolledSketch = (props: DrawingProps) => <Sketch {...props} switchedOff="freeze" />;
 const ControllerSketch = (props: DrawingProps) => <Sketch {...props} hasController />;
 const GroupSketch = (props: DrawingProps) => <Sketch {...props} hasGroup />;
 
@@ -171,6 +173,7 @@ export function Introduction() {
         name="Three replicas"
         claims={["a crash keeps the log", "without a controller, the leader stays"]}
         script={designs.REPLICATED}
+        drawing={UncontrolledSketch}
         kinds={["brokerPower"]}
       >
         <SendButton />
@@ -270,8 +273,8 @@ export function Introduction() {
         Each concept links to a chapter that goes deeper. The guide describes Apache Kafka 4.x, and notes where Ottla
         differs. Its figures shorten some timeouts: a ring on this page lasts as little as 4 seconds, where Kafka gives
         a broker 9 and a consumer 45. Where this page does without a controller or a group, the timeout is simply longer
-        than the run. To break things on a larger scale, build a cluster in the{" "}
-        <Link to="explore/sandbox">sandbox</Link>.
+        than the run, and a broker that is off is only suspended. To break things on a larger scale, build a cluster in
+        the <Link to="explore/sandbox">sandbox</Link>.
       </p>
       <p>If you would rather watch than read on, three tours narrate a whole cluster:</p>
       <ul>

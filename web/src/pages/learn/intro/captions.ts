@@ -1,7 +1,7 @@
 // The captions of the introduction's figures. Each is derived from the state, so it holds whatever the reader has done,
 // and each uses only the terms that the text above its figure has explained.
 
-import type { Member, Producer, State } from "../../../contract";
+import type { Broker, Member, Producer, State } from "../../../contract";
 import type { Moment } from "../../../guide/script";
 import { lastOf } from "../../../simulation/view";
 import { capitalize, count, list, SECOND, spelledCount, spellOut } from "../../../text/format";
@@ -9,11 +9,14 @@ import { brokerNames } from "../../../text/names";
 
 export const isOff = ({ state }: Member) => state === "dead";
 
+/** The only faults in these figures come from the power switches. */
+export const isBrokerOff = ({ is_running, faults }: Broker) => !is_running || faults.length > 0;
+
 /** Returns the number of records that a producer holds, once the oldest of them is overdue. */
 export const stuckIn = ({ batches }: Producer, t_us: number) =>
   batches.some(({ opened_us }) => t_us - opened_us > SECOND / 2) ? batches.flatMap(({ recs }) => recs).length : 0;
 
-const offBrokers = ({ brokers }: State) => brokers.filter(({ is_running }) => !is_running).map(({ id }) => id);
+const offBrokers = ({ brokers }: State) => brokers.filter(isBrokerOff).map(({ id }) => id);
 const areOff = (ids: number[]) => `${brokerNames(ids)} ${ids.length > 1 ? "are" : "is"} off`;
 const partitions = (ids: number[]) => list(ids.map((id) => `P${id}`));
 

@@ -1,7 +1,7 @@
 // Lays out the introduction's drawing: the producer, a column of brokers with one log each, and a column of consumers.
 // In a narrow drawing, the producer is above the brokers.
 
-import type { Broker, Group, Member, Partition, Replica, State } from "../../../contract";
+import type { Broker, Fault, Group, Member, Partition, Replica, State } from "../../../contract";
 import type { DrawingProps } from "../../../guide/figure";
 import { SLIDER_WIDTH } from "../../../marks/controls";
 import { clamp, curve, type Box, type Point } from "../../../marks/geometry";
@@ -12,6 +12,8 @@ export interface SketchProps extends DrawingProps {
   hasController?: boolean;
   /** Draws the consumers' sessions, and calls them a group. */
   hasGroup?: boolean;
+  /** The fault that a broker's power switch injects. Default: a crash. */
+  switchedOff?: Fault;
 }
 
 export type SketchPart = SketchProps & { layout: SketchLayout };
@@ -24,6 +26,8 @@ export interface LogRow {
   /** The left edge and the vertical center of the cell with the offset `first`. */
   cells: Point;
   first: number;
+  /** The `first` of the partition's replicas that are not far behind, whose offsets line up. */
+  sharedFirst: number;
 }
 
 export interface ConsumerRow {
@@ -44,6 +48,8 @@ const CONSUMER_HEIGHT = 72;
 const GAP = 10;
 /** `Replica.tail` describes this many records. */
 const MAX_CELLS = 12;
+/** A replica that is far behind stops scrolling, and keeps this many records in view. */
+const KEPT_CELLS = 3;
 
 export function layoutSketch(state: State, width: number, { hasController = false, hasRate = false }) {
   const { groups, brokers } = state;
@@ -71,8 +77,10 @@ export function layoutSketch(state: State, width: number, { hasController = fals
     if (!partition || !replica) return [];
     const box = { x: left, y: rowY(index, brokers.length, rowHeight), width: right - left, height: rowHeight };
     const end = Math.max(...partition.replicas.map(({ leo }) => leo ?? 0));
+    const sharedFirst = Math.max(0, end - capacity);
+    const first = clamp((replica.leo ?? 0) - KEPT_CELLS, 0, sharedFirst);
     const cells = { x: left + 14, y: box.y + 64 };
-    return [{ broker, partition, replica, box, cells, first: Math.max(0, end - capacity) }];
+    return [{ broker, partition, replica, box, cells, first, sharedFirst }];
   });
   const side = (index: number, rows: number) => ({
     x: width - sideWidth,

@@ -8,25 +8,23 @@ import { textWidth } from "../../../marks/measure";
 import { Ring, sessionLeft } from "../../../marks/shapes";
 import { Strip } from "../../../marks/strip";
 import { count } from "../../../text/format";
+import { isBrokerOff } from "./captions";
 import { CELL_HEIGHT, type LogRow, MARKER_HEIGHT, type SketchPart } from "./sketch-layout";
 
 type Props = SketchPart & { log: LogRow };
 
 /** Draws a broker's name, its log, and each consumer's committed offset in that log. */
 export function SketchLog(props: Props) {
-  const { moment, layout, isFirst, hasController, log } = props;
+  const { moment, layout, isFirst, hasController, switchedOff, log } = props;
   const { broker, partition, replica, box, cells, first } = log;
   const [name, end] = [isFirst ? "log" : `Broker ${broker.id}`, replica.leo ?? 0];
+  const isOff = isBrokerOff(broker);
   const isPartitioned = layout.logs.length > 1 && !layout.isReplicated;
   const role = layout.isReplicated && partition.leader !== null && roleOf(partition, replica);
-  const notes = [isPartitioned && `P${partition.id}`, broker.is_running ? role : "off"].filter(Boolean).join(", ");
+  const notes = [isPartitioned && `P${partition.id}`, isOff ? "off" : role].filter(Boolean).join(", ");
   const isLeader = !layout.isReplicated || partition.leader === broker.id;
   const ref = useArrival(originOf(props, isLeader), { x: cells.x + (end - 1 - first) * layout.pitch, y: cells.y });
-  const classes = [
-    !moment.isJump && "arrivals",
-    hasController && !isLeader && "after-leader",
-    !broker.is_running && "unavailable",
-  ];
+  const classes = [!moment.isJump && "arrivals", hasController && !isLeader && "after-leader", isOff && "unavailable"];
   const x = cells.x + (hasController ? 18 : 0);
   return (
     <>
@@ -44,7 +42,7 @@ export function SketchLog(props: Props) {
         )}
         <text x={x} y={box.y + 23}>
           <tspan class="name">{name}</tspan>
-          <tspan dx={8} class={broker.is_running ? (isLeader ? "strong" : "") : "bad strong"}>
+          <tspan dx={8} class={isOff ? "bad strong" : isLeader ? "strong" : ""}>
             {notes}
           </tspan>
         </text>
@@ -68,6 +66,7 @@ export function SketchLog(props: Props) {
           kind="brokerPower"
           target={`broker:${broker.id}`}
           faults={broker.faults}
+          fault={switchedOff}
           x={box.x + box.width - 18}
           y={box.y + 18}
         />

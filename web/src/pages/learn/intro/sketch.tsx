@@ -10,7 +10,7 @@ import { type Flight, Flights } from "../../../marks/flights";
 import { MachineBox } from "../../../marks/shapes";
 import { count, number } from "../../../text/format";
 import { partitionOf } from "../../../text/names";
-import { stuckIn } from "./captions";
+import { isBrokerOff, stuckIn } from "./captions";
 import { SketchConsumer, partitionsReadBy } from "./sketch-consumer";
 import {
   layoutSketch,
@@ -34,7 +34,7 @@ function Picture(props: SketchPart) {
   return (
     <Drawing width={layout.width} height={layout.height} label="The shop’s orders">
       {leaders.map((log) => (
-        <path class={log.broker.is_running ? "thread" : "late"} d={pathToLog(layout, log)} />
+        <path class={isBrokerOff(log.broker) ? "late" : "thread"} d={pathToLog(layout, log)} />
       ))}
       {consumers.flatMap((consumer) =>
         leaders
@@ -45,7 +45,7 @@ function Picture(props: SketchPart) {
       <Producer {...props} />
       {/* The boxes are below all logs, so that they do not hide an arriving record. */}
       {logs.map(({ box, broker }) => (
-        <MachineBox {...box} isDown={!broker.is_running} />
+        <MachineBox {...box} isDown={isBrokerOff(broker)} />
       ))}
       {logs.map((log) => (
         <SketchLog key={log.broker.id} {...props} log={log} />
@@ -96,8 +96,17 @@ function Producer({ moment: { state, t_us }, layout: { producer: box, slider }, 
 function HighWatermark({ logs, pitch, headingY, width }: SketchLayout) {
   const [log] = logs;
   if (!log) return null;
-  const x = log.cells.x + Math.max(0, log.partition.hw - log.first) * pitch - 1;
-  const lines = logs.map(({ cells }) => `M${x} ${cells.y - 22}v46`);
+
+  const { hw } = log.partition;
+  const column = Math.max(0, hw - log.sharedFirst);
+  const edgeOf = (column: number) => log.cells.x + column * pitch - 1;
+  const x = edgeOf(column);
+
+  // A log that has stopped scrolling has its records below the high watermark further right than the others.
+  const lines = logs.map(({ cells, first, replica }) => {
+    const committedCells = Math.min(hw, replica.leo ?? 0) - first;
+    return `M${edgeOf(Math.max(column, committedCells))} ${cells.y - 22}v46`;
+  });
   return (
     <>
       <path class="mark" d={`M${x} ${headingY + 4}v6${lines.join("")}`} />
