@@ -7,6 +7,7 @@ import { useOtherRun, type OtherRun } from "../compare/other-run";
 import type { Action } from "../controls/action";
 import { CommandContext } from "../controls/commands";
 import { Menu } from "../controls/menu";
+import { keySymbols, KeySymbolsContext } from "../marks/key";
 import { prepareFonts } from "../marks/measure";
 import { faultMenu } from "../panel/actions";
 import { ColorKey } from "../panel/color-key";
@@ -79,54 +80,58 @@ export function Scene(props: SceneProps) {
   const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison, view) : narration(view));
   const text = useSteadyAmounts(view ? narrate(view) : opening, Boolean(view?.speed) && view?.stopped !== "event");
   const sendCommands = useMemo(() => commandsFor(player), [player]);
+  const symbols = useMemo(() => keySymbols(player.setup?.spec, player.setup?.run.commands), [player.setup]);
   const otherRun = useOtherRun(player);
   useSceneKeys(player);
   useEffect(prepareFonts, []);
   return (
     <CommandContext.Provider value={sendCommands}>
-      <Layout
-        title={title}
-        claims={props.claims}
-        selected={player.selected}
-        isBusy={(!view && !failure) || player.isBusy.value}
-        hasEnded={Boolean(view?.state.ending)}
-        isAtStandstill={player.isAtStandstill.value && player.isPlaying.value}
-        tools={view && <CopyLink player={player} />}
-        text={word ? [`${word}.`, GLOSSARY[word].meaning] : text}
-        notice={<Notice player={player} />}
-        stage={
-          !view && preview ? (
-            stage(preview)
-          ) : !view ? (
-            <div class="empty-plates">
-              <div />
-              <div />
-              <div />
-            </div>
-          ) : view.comparison ? (
-            <TwoStages
-              player={player}
-              otherRun={otherRun}
-              view={view}
-              comparison={view.comparison}
-              Stage={props.comparedStage}
-            />
-          ) : isTextMode.value ? (
-            <ClusterTables state={view.state} />
-          ) : (
-            <>
-              {stage(view)}
-              <LogScroller state={view.state} inspect={() => player} />
-            </>
-          )
-        }
-        results={
-          view && !view.comparison && <ConsumerResults state={view.state} highlight={view.state.narration?.highlight} />
-        }
-        settings={view && settings?.(view)}
-        time={<Time {...props} />}
-        panel={view && <Panel {...props} view={view} otherRun={otherRun} />}
-      />
+      <KeySymbolsContext.Provider value={symbols}>
+        <Layout
+          title={title}
+          claims={props.claims}
+          selected={player.selected}
+          isBusy={(!view && !failure) || player.isBusy.value}
+          hasEnded={Boolean(view?.state.ending)}
+          isAtStandstill={player.isAtStandstill.value && player.isPlaying.value}
+          tools={view && <CopyLink player={player} />}
+          text={word ? [`${word}.`, GLOSSARY[word].meaning] : text}
+          notice={<Notice player={player} />}
+          stage={
+            !view && preview ? (
+              stage(preview)
+            ) : !view ? (
+              <div class="empty-plates">
+                <div />
+                <div />
+                <div />
+              </div>
+            ) : view.comparison ? (
+              <TwoStages
+                player={player}
+                otherRun={otherRun}
+                view={view}
+                comparison={view.comparison}
+                Stage={props.comparedStage}
+              />
+            ) : isTextMode.value ? (
+              <ClusterTables state={view.state} />
+            ) : (
+              <>
+                {stage(view)}
+                <LogScroller state={view.state} inspect={() => player} />
+              </>
+            )
+          }
+          results={
+            view &&
+            !view.comparison && <ConsumerResults state={view.state} highlight={view.state.narration?.highlight} />
+          }
+          settings={view && settings?.(view)}
+          time={<Time {...props} />}
+          panel={view && <Panel {...props} view={view} otherRun={otherRun} />}
+        />
+      </KeySymbolsContext.Provider>{" "}
     </CommandContext.Provider>
   );
 }

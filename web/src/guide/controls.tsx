@@ -62,13 +62,16 @@ export function ManualControls({ target }: { target: Id }) {
   );
 }
 
+/** A phone's keyboard adds a space after a word. It would make another key that looks the same. */
+const typedKey = (text: string) => text.trim() || null;
+
 /** Sends one record with a key that the reader types, or without a key if the field is empty. */
 export function KeyField({ initial }: { initial: string }) {
   const [key, setKey] = useState(initial);
   return (
     <form>
       <Field label="Key" value={key} onInput={setKey} />
-      <CommandButton label="Send" commands={[sendKey(key || null)]} />
+      <CommandButton label="Send" commands={[sendKey(typedKey(key))]} />
     </form>
   );
 }
@@ -82,9 +85,9 @@ export function RecordFields({ initial, canDelete }: { initial: [key: string, va
       <form>
         <Field label="Key" value={key} onInput={setKey} />
         <Field label="Value" value={value} onInput={setValue} />
-        <CommandButton label="Send" commands={[sendRecord(key || null, value || null)]} />
+        <CommandButton label="Send" commands={[sendRecord(typedKey(key), value || null)]} />
       </form>
-      {canDelete && <CommandButton label="Delete the key" commands={[sendRecord(key || null, null)]} />}
+      {canDelete && <CommandButton label="Delete the key" commands={[sendRecord(typedKey(key), null)]} />}
     </>
   );
 }

@@ -6,6 +6,7 @@ import { CommandContext, type ControlKind, ControlKindsContext } from "../contro
 import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
+import { keySymbols, KeySymbolsContext } from "../marks/key";
 import { LogScroller } from "../panel/log-scroller";
 import { SelectionDetails } from "../panel/selection";
 import { EmbedButton } from "../shell/embed";
@@ -98,59 +99,63 @@ export function Figure(props: FigureProps) {
   );
   const spacer = useMemo(() => last && draw(last, null), [last]);
   const isRecording = steps.length < playback.total && !recording.failure.value;
+  const { commands } = playback.saved() ?? {};
+  const symbols = useMemo(() => keySymbols(script.spec, commands), [script, commands]);
   return (
-    <figure
-      class={`figure ${appearance ?? ""}`}
-      id={slugOf(name)}
-      ref={ref}
-      data-embedded={
-        IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined
-      }
-      data-claims={props.claims.join(";")}
-      aria-label={name}
-      aria-busy={isRecording || Boolean(player?.isBusy.value)}
-    >
-      <div ref={bodyRef}>
-        <CommandContext.Provider value={playback.send}>
-          <div class="figure-controls">
-            <StateContext.Provider value={moment?.state}>
-              {controls === undefined ? producer && <SendButton prod={producer.id} /> : controls}
-            </StateContext.Provider>
-            {children && <div class="rule">{children}</div>}
-          </div>
-          <ControlKindsContext.Provider value={kinds}>
-            <div class={last ? "picture" : "picture blank"}>
-              <SelectionContext.Provider value={playback.selected}>
-                <div>
-                  {moment && draw(moment, hovered.value ?? shown?.highlight ?? null)}
-                  {moment && <LogScroller state={moment.state} inspect={() => playback.inspect()} />}
-                </div>
-              </SelectionContext.Provider>
-              {(playback.total > 1 || !moment) && (
-                <div class="spacer" inert>
-                  {spacer}
-                </div>
-              )}
+    <KeySymbolsContext.Provider value={symbols}>
+      <figure
+        class={`figure ${appearance ?? ""}`}
+        id={slugOf(name)}
+        ref={ref}
+        data-embedded={
+          IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined
+        }
+        data-claims={props.claims.join(";")}
+        aria-label={name}
+        aria-busy={isRecording || Boolean(player?.isBusy.value)}
+      >
+        <div ref={bodyRef}>
+          <CommandContext.Provider value={playback.send}>
+            <div class="figure-controls">
+              <StateContext.Provider value={moment?.state}>
+                {controls === undefined ? producer && <SendButton prod={producer.id} /> : controls}
+              </StateContext.Provider>
+              {children && <div class="rule">{children}</div>}
             </div>
-          </ControlKindsContext.Provider>
-        </CommandContext.Provider>
-      </div>
-      <figcaption>
-        <Caption playback={playback} />
-        {playback.rejection.value && (
-          <span class="action-error" role="alert">
-            {playback.rejection.value}
-          </span>
-        )}
-        {appearance !== "bare" && <Transport playback={playback} />}
-        <EmbedButton embedding={() => embeddingOf(name, ref.current)} />
-      </figcaption>
-      {moment && player?.view.value && playback.selected.value !== null && (
-        <div class="panel">
-          <Details state={moment.state} t_us={moment.t_us} selected={playback.selected} player={player} />
+            <ControlKindsContext.Provider value={kinds}>
+              <div class={last ? "picture" : "picture blank"}>
+                <SelectionContext.Provider value={playback.selected}>
+                  <div>
+                    {moment && draw(moment, hovered.value ?? shown?.highlight ?? null)}
+                    {moment && <LogScroller state={moment.state} inspect={() => playback.inspect()} />}
+                  </div>
+                </SelectionContext.Provider>
+                {(playback.total > 1 || !moment) && (
+                  <div class="spacer" inert>
+                    {spacer}
+                  </div>
+                )}
+              </div>
+            </ControlKindsContext.Provider>
+          </CommandContext.Provider>
         </div>
-      )}
-    </figure>
+        <figcaption>
+          <Caption playback={playback} />
+          {playback.rejection.value && (
+            <span class="action-error" role="alert">
+              {playback.rejection.value}
+            </span>
+          )}
+          {appearance !== "bare" && <Transport playback={playback} />}
+          <EmbedButton embedding={() => embeddingOf(name, ref.current)} />
+        </figcaption>
+        {moment && player?.view.value && playback.selected.value !== null && (
+          <div class="panel">
+            <Details state={moment.state} t_us={moment.t_us} selected={playback.selected} player={player} />
+          </div>
+        )}
+      </figure>
+    </KeySymbolsContext.Provider>
   );
 }
 

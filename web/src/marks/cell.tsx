@@ -2,7 +2,7 @@ import { useContext } from "preact/hooks";
 import type { Cell } from "../contract";
 import { SelectionContext } from "./drawing";
 import type { Box } from "./geometry";
-import { keyClass, keyLetter } from "./key";
+import { initialOf, isLongerThanSymbol, keyClass, keyLetter, KeySymbolsContext } from "./key";
 import { fit, textWidth } from "./measure";
 import { isMarker } from "./transaction";
 
@@ -27,7 +27,7 @@ interface RecordCellProps {
   isHatched?: boolean;
   /** Whether compaction has removed the record. */
   isRemoved?: boolean;
-  /** Writes the whole key instead of its letter. Default: if it fits. */
+  /** Writes the whole key instead of its letter. Default: if it fits. A key with a symbol decides for itself. */
   spellsKey?: boolean;
   /** Alternatives for a line below the key, longest first. Default: the record's value. */
   captions?: string[];
@@ -38,18 +38,31 @@ const [MIN_LETTER, TWO_LINES] = [11, 32];
 
 export const fitsKey = (key: string | null, width: number) => textWidth(key ?? "", "key") <= width - 6;
 
+/** Returns the text for a key that has a symbol: as much as fits of the key, the symbol and the initial. */
+function abbreviate(key: string, symbol: string, width: number): string {
+  if (isLongerThanSymbol(key) && fitsKey(key, width)) return key;
+  return textWidth(symbol, "key") <= width ? symbol : initialOf(key);
+}
+
 /**
  * Draws a record or a transaction marker. A click selects the record. With the keyboard, a record is selected from its
  * partition's details, because a large cluster has hundreds of cells.
  */
 export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey, ...props }: RecordCellProps) {
   const selected = useContext(SelectionContext);
+  const symbols = useContext(KeySymbolsContext);
+  const nameOf = (key: string) => {
+    const symbol = symbols.get(key);
+    if (symbol) return abbreviate(key, symbol, box.width);
+    return (spellsKey ?? fitsKey(key, box.width)) ? key : keyLetter(key);
+  };
+
   const { key = null, value, is_tombstone, txn, rec = null } = cell ?? {};
   const captions = props.captions ?? (is_tombstone ? ["null"] : value ? [value] : []);
   const id = selected && rec !== null ? `rec:${rec}` : null;
   const frame = { x: box.x + 0.5, y: box.y + 0.5, width: Math.max(0, box.width - 1), height: box.height - 1, rx: 2.5 };
   const hasName = key !== null && Math.min(box.width, box.height) >= MIN_LETTER;
-  const name = hasName ? ((spellsKey ?? fitsKey(key, box.width)) ? key : keyLetter(key)) : "";
+  const name = hasName ? nameOf(key) : "";
   const hasCaption = captions.length > 0 && (!name || box.height >= TWO_LINES);
   const caption = hasCaption ? fit([...captions, ""], box.width - 2) : "";
   const [x, y, shift] = [box.x + box.width / 2, box.y + box.height / 2 + 4, name && caption ? 7 : 0];

@@ -1,9 +1,16 @@
-// The color and the letter of a record key. Both depend only on the key, so a key looks the same in every drawing.
+// The color and the symbol of a record key. A key looks the same in every drawing of a run.
+
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import type { Run, Spec } from "../contract";
+import { range } from "./geometry";
 
 /** The number of `.key-N` classes in `styles/cells.css`. */
 const COLORS = 7;
-/** Numbered keys use the letters A to T. This count divides 100, and shares no factor with `COLORS`. */
-const LETTERS = 20;
+/** The letters of numbered keys. Their count exceeds the sandbox's 50 keys, and shares no factor with `COLORS`. */
+const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+/** A key of up to this many characters can be its own symbol. */
+const SYMBOL_LENGTH = 2;
 
 /** Splits a key such as `order-1003` into its stem and the last two digits of its number. */
 function parse(key: string): { stem: string; serial?: number } {
@@ -14,9 +21,43 @@ function parse(key: string): { stem: string; serial?: number } {
 /** Returns a named key's initial. Numbered keys count through the alphabet: `order-1001` is A and `order-1002` is B. */
 export function keyLetter(key: string): string {
   const { serial } = parse(key);
-  return serial === undefined
-    ? ([...key][0]?.toUpperCase() ?? "")
-    : String.fromCharCode(65 + ((serial + LETTERS - 1) % LETTERS));
+  return serial === undefined ? initialOf(key) : (LETTERS.at((serial - 1) % LETTERS.length) ?? "");
+}
+
+export const initialOf = (key: string) => [...key][0]?.toUpperCase() ?? "";
+
+/** Whether a key is too long to be taken for another key's symbol. */
+export const isLongerThanSymbol = (key: string) => [...key].length > SYMBOL_LENGTH;
+
+/** The result of `keySymbols` for the run that is drawn. Any other key is drawn as its `keyLetter`. */
+export const KeySymbolsContext = createContext<ReadonlyMap<string, string>>(new Map());
+
+/**
+ * Gives each key that a command has sent a symbol of its own, in the manner of the chemical elements: `Al` for
+ * Alexandra, and then `Ae` for Alexander. The reader can type any key, and two keys with one letter would look like
+ * one key in two partitions. Later commands never change an earlier key's symbol.
+ */
+export function keySymbols(spec: Spec | undefined, commands: Run["commands"] = []): Map<string, string> {
+  const generated = (spec?.producers ?? []).flatMap(({ keys }) =>
+    keys && "n" in keys ? range(1, keys.n + 1).map((serial) => `${keys.prefix}${serial}`) : [],
+  );
+  const taken = new Set(generated.map(keyLetter));
+
+  const symbols = new Map<string, string>();
+  for (const { cmd } of commands) {
+    const key = cmd.type === "send" && cmd.key;
+    if (!key || symbols.has(key) || generated.includes(key)) continue;
+
+    const [, ...rest] = key.replace(/\s/g, "");
+    const endings = [...rest, ...range(2, taken.size + 3)];
+    const abbreviations = endings.map((ending) => `${initialOf(key)}${ending}`);
+    const candidates = isLongerThanSymbol(key) ? abbreviations : [key, ...abbreviations];
+
+    const symbol = candidates.find((candidate) => !taken.has(candidate)) ?? key;
+    taken.add(symbol);
+    symbols.set(key, symbol);
+  }
+  return symbols;
 }
 
 /**
@@ -31,9 +72,11 @@ export function keyClass(key: string | null | undefined): string {
 }
 
 /** A small copy of a key's cell, for HTML. */
-export const KeyBadge = ({ name }: { name: string | null }) => (
-  <span class={`key-badge ${keyClass(name)}`} data-letter={name && keyLetter(name)} aria-hidden="true" />
-);
+export function KeyBadge({ name }: { name: string | null }) {
+  const symbols = useContext(KeySymbolsContext);
+  const symbol = name && (symbols.get(name) ?? keyLetter(name));
+  return <span class={`key-badge ${keyClass(name)}`} data-letter={symbol} aria-hidden="true" />;
+}
 
 export const KeyName = ({ name }: { name: string | null }) => (
   <span class="key-name">

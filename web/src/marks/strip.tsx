@@ -1,8 +1,9 @@
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { Cell } from "../contract";
 import { isMotionReduced } from "../shell/preferences";
 import { fitsKey, RecordCell } from "./cell";
 import { range, spansOf, type Box, type Point } from "./geometry";
+import { KeySymbolsContext } from "./key";
 import { textWidth } from "./measure";
 
 const GAP = 2;
@@ -47,6 +48,7 @@ export function Strip(props: StripProps) {
   // A log that the others have left behind keeps its last record in view, or it would look empty.
   const first = start < end ? Math.min(props.first, end - 1) : props.first;
   const ref = useScroll(x - first * pitch, pitch);
+  const symbols = useContext(KeySymbolsContext);
   const from = Math.max(first, start);
   const offsets = range(from, end);
   const boxOf = (offset: number, length = 1) => ({
@@ -58,7 +60,7 @@ export function Strip(props: StripProps) {
   // An empty log is drawn as a thin bar so that it stays visible.
   if (offsets.length === 0) return <rect class="record" {...boxOf(from)} width={2} />;
   const drawn = new Map(cells.filter(({ offset }) => offset >= from && offset < end).map((it) => [it.offset, it]));
-  const spellsKey = [...drawn.values()].every(({ key }) => fitsKey(key, pitch - GAP));
+  const spellsKey = [...drawn.values()].every(({ key }) => symbols.has(key ?? "") || fitsKey(key, pitch - GAP));
   return (
     <>
       {start < first && (

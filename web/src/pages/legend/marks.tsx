@@ -120,12 +120,12 @@ export const MARKS: Record<string, Mark[]> = {
   Records: [
     {
       name: "Key",
-      meaning: "A key always has the same color and letter: its initial.",
+      meaning: "A key always has the same color and letter: its initial. A key that you type gets two letters.",
       picture: <Leader />,
     },
     {
       name: "Numbered keys",
-      meaning: "order-1001 is A, order-1002 is B, and so on. The letters start again after T.",
+      meaning: "order-1001 is A, order-1002 is B, and so on. Small letters follow Z.",
       picture: <Leader cells={RECORDS.map((cell) => ({ ...cell, key: `order-${1001 + cell.offset}` }))} />,
     },
     {
