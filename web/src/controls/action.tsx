@@ -27,31 +27,33 @@ export function useActionError() {
       setErrorMessage(messageOf(error));
     }
   };
-  return [
-    attempt,
-    typeof errorMessage === "string" && (
-      <span class="action-error" role="alert">
-        {errorMessage}
-      </span>
-    ),
-  ] as const;
+  return [attempt, typeof errorMessage === "string" && <ActionError>{errorMessage}</ActionError>] as const;
 }
+
+export const ActionError = ({ children }: { children: string }) => (
+  <span class="action-error" role="alert">
+    {children}
+  </span>
+);
 
 /** Renders a button per action. Place it in a `.row` or next to the play button. */
 export function Buttons({ actions }: { actions: Action[] }) {
   const [attempt, errorMessage] = useActionError();
+  // Remember the button instead of its reason, so that the reason is shown only for as long as it holds.
+  const [rejectedLabel, setRejectedLabel] = useState<string | null>(null);
+  const reason = actions.find(({ label }) => label === rejectedLabel)?.disabled;
+  const press = (action: Action) => {
+    setRejectedLabel(action.disabled ? action.label : null);
+    void attempt(() => action.disabled || action.run());
+  };
   return (
     <>
-      {actions.map(({ label, disabled, run }) => (
-        <button
-          class="button"
-          aria-disabled={Boolean(disabled)}
-          onClick={() => attempt(disabled ? async () => disabled : run)}
-        >
-          {label}
+      {actions.map((action) => (
+        <button class="button" aria-disabled={Boolean(action.disabled)} onClick={() => press(action)}>
+          {action.label}
         </button>
       ))}
-      {errorMessage}
+      {reason ? <ActionError>{reason}</ActionError> : errorMessage}
     </>
   );
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren, ComponentProps, ComponentType } from "preact";
 import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ConsumerResults } from "../closeups/results";
 import type { Frame } from "../contract";
+import { ActionError } from "../controls/action";
 import { CommandContext, type ControlKind, ControlKindsContext } from "../controls/commands";
 import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
@@ -141,11 +142,7 @@ export function Figure(props: FigureProps) {
         </div>
         <figcaption>
           <Caption playback={playback} />
-          {playback.rejection.value && (
-            <span class="action-error" role="alert">
-              {playback.rejection.value}
-            </span>
-          )}
+          {playback.rejection.value && <ActionError>{playback.rejection.value}</ActionError>}
           {appearance !== "bare" && <Transport playback={playback} />}
           <EmbedButton embedding={() => embeddingOf(name, ref.current)} />
         </figcaption>

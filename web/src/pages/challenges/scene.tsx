@@ -33,6 +33,7 @@ export function ChallengeScene({ slug }: { slug: string }) {
   const narration = (view: View) => (attempt ? narrate({ ...attempt, view }) : narrateScenario(view));
   const isSolved = attempt?.isWon && !attempt.isSolution;
   useEffect(() => void (isSolved && markSolved(slug)), [isSolved]);
+  useSingleClicks();
   return (
     <ControlKindsContext.Provider value={useMemo(() => allowedControls(spec?.challenge), [spec])}>
       <Scene
@@ -48,6 +49,17 @@ export function ChallengeScene({ slug }: { slug: string }) {
       />
     </ControlKindsContext.Provider>
   );
+}
+
+/** Ignores the second click of a double click on an option or a switch, because it would cost another move. */
+function useSingleClicks() {
+  useEffect(() => {
+    const ignoreRepeat = (event: MouseEvent) => {
+      if (event.detail > 1 && (event.target as Element).closest(".moves, .drawn-button")) event.stopPropagation();
+    };
+    addEventListener("click", ignoreRepeat, { capture: true });
+    return () => removeEventListener("click", ignoreRepeat, { capture: true });
+  }, []);
 }
 
 function narrate(attempt: Attempt): Narration {
