@@ -7,12 +7,12 @@ import { BUTTON_PITCH, Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import { fit } from "../marks/measure";
 import { MachineBox, Ring } from "../marks/shapes";
-import { duration, number } from "../text/format";
+import { count, duration, number } from "../text/format";
 import type { GlossaryTerm } from "../text/glossary";
 import { Commits } from "./commits";
 import type { CloseUpProps } from "./focus";
 import { HeartbeatReceiver } from "./heartbeat-receiver";
-import { coordinatorOf, MEMBER_CAPTIONS, memberProblem, memberRing } from "./member-status";
+import { coordinatorOf, memberCaptions, memberRing } from "./member-status";
 
 interface OffsetHoldersProps extends CloseUpProps {
   group: Group;
@@ -46,7 +46,7 @@ const transactionY = (isWide: boolean) => (isWide ? 78 : BOX.height + 142);
 
 /** The call or config that commits offsets in each mode, and the resulting delivery guarantee. */
 const COMMIT_LABELS: Record<CommitMode, [call: string, guarantee: string]> = {
-  manual: ["commitSync() after processing", "at-least-once"],
+  manual: ["commitSync()", "at-least-once if after processing"],
   sync: ["commitSync() after processing", "at-least-once"],
   before: ["commitSync() before processing", "at-most-once"],
   auto: ["enable.auto.commit=true", "at-least-once"],
@@ -55,6 +55,7 @@ const COMMIT_LABELS: Record<CommitMode, [call: string, guarantee: string]> = {
 const TRANSACTION_LABELS = ["sendOffsetsToTransaction()", "exactly-once within Kafka"] as const;
 const GUARANTEE_TERMS: Record<string, GlossaryTerm> = {
   "at-least-once": "At-least-once",
+  "at-least-once if after processing": "At-least-once",
   "at-most-once": "At-most-once",
 };
 
@@ -105,9 +106,12 @@ function transactionCaptions(transaction: Transaction, t_us: number): string[] {
   return state.startsWith("Complete") ? [`last transaction ${caption}`, caption] : [caption];
 }
 
-function CommitArrow({ group: { commit, is_transactional }, isWide }: { group: Group; isWide: boolean }) {
+function CommitArrow({ group: { commit, is_transactional, skipped }, isWide }: { group: Group; isWide: boolean }) {
   if (commit === null) return null;
-  const [call, guarantee] = is_transactional ? TRANSACTION_LABELS : COMMIT_LABELS[commit];
+  const [call, promised] = is_transactional ? TRANSACTION_LABELS : COMMIT_LABELS[commit];
+  // The user can commit early by hand, or change the mode after a loss.
+  const isBroken = skipped > 0 && GUARANTEE_TERMS[promised] === "At-least-once";
+  const guarantee = isBroken ? `an early commit skipped ${count(skipped, "record")}` : promised;
   const [from, to] = [BOX.width + 6, COORDINATOR_X + TEXT_X - 8];
   const label = isWide ? { class: "mid", x: (from + to) / 2 } : { x: TEXT_X };
   const word = is_transactional ? "Exactly-once" : call.startsWith("commitSync") ? "Manual commit" : "Auto-commit";
@@ -130,10 +134,10 @@ function CommitArrow({ group: { commit, is_transactional }, isWide }: { group: G
 function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & { member: Member }) {
   const box = { x: 0, y: 0, width, height: BOX.height };
   const subject = { target: memberId(group, member), faults: member.faults };
-  const problem = memberProblem(member, t_us);
+  const status = memberCaptions(member, t_us);
   const last = offsets.last_processed;
   const progress = last === null ? "no record processed" : `last processed offset ${number(last)}`;
-  const words = problem ? [problem] : member.state === "active" ? [progress] : MEMBER_CAPTIONS[member.state];
+  const words = member.state === "active" && !status.isFaulty ? [progress] : status.words;
   const names = [`Consumer ${member.id} of ${group.id}`, `${member.id} of ${group.id}`];
   return (
     <>
@@ -143,7 +147,7 @@ function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & 
         <text class="name" x={TEXT_X} y={26}>
           {fit(names, width - TEXT_X - 30, "name")}
         </text>
-        <text class={problem ? "bad" : undefined} x={TEXT_X} y={44}>
+        <text class={status.isFaulty ? "bad" : undefined} x={TEXT_X} y={44}>
           {fit(words, width - TEXT_X - 30)}
         </text>
       </Selectable>

@@ -12,6 +12,8 @@ import { FOLLOWER_HEIGHT, LEADER_HEIGHT, type Layout, type Row } from "./replica
 
 /** The height that a label between two rows needs. */
 const LABEL_GAP = 16;
+/** How far a broker's switches can reach above its box. */
+const SWITCH_OVERHANG = 8;
 const PARTITION_LABEL = "network partition";
 
 /** Draws a line between adjacent brokers that cannot reach each other. */
@@ -21,7 +23,7 @@ export function NetworkPartitions({ rows, gap, ringX, right }: Layout) {
   return (
     <>
       {rows.map(({ broker, box }, index) => {
-        const [above, y] = [rows[index - 1]?.broker, box.y - gap / 2];
+        const [above, y] = [rows[index - 1]?.broker, box.y - (gap + (hasLabel ? SWITCH_OVERHANG : 0)) / 2];
         if (!above?.is_running || !broker?.is_running || !areSeparated(above, broker)) return null;
         return (
           <>

@@ -50,7 +50,10 @@ export function fit(alternatives: string | string[], availableWidth: number, fon
   if (whole !== undefined) return whole;
   const letters = [...(all.at(-1) ?? "")].slice(0, Math.max(0, availableWidth / 4));
   while (letters.length > 0 && textWidth(`${letters.join("")}…`, font) > availableWidth) letters.pop();
-  return letters.length > 0 ? `${letters.join("")}…` : "";
+
+  // A number without its last digits or its unit would be false.
+  const start = letters.join("").replace(/ \d[\d,.]*( \w*)?$/, "");
+  return start && `${start}…`;
 }
 
 /** A name of up to this many characters is easier to recognize by its start. */
