@@ -39,6 +39,11 @@ export function failover({ partition: id, leader }: { partition: number; leader:
       do: [heal(broker)],
       until: { kinds: ["isr.expanded"], d: { part } },
       highlight: `rep:${part}@${leader}`,
+      prediction: {
+        question: "The leader crashes, is replaced, and restarts. What is its role then?",
+        choices: ["leader", "follower", "none"],
+        answer: ({ partition }) => (partition(id).leader === leader ? "leader" : "follower"),
+      },
       text: `Broker ${leader} restarts as a follower, fetches the record that it missed, and rejoins the ISR.`,
     },
   ];

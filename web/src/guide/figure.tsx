@@ -17,6 +17,7 @@ import type { Player } from "../simulation/player";
 import { SendButton, StateContext } from "./controls";
 import { useInView } from "./in-view";
 import { hovered, Playback } from "./playback";
+import { PredictionLine } from "./prediction";
 import { momentAt, Recording } from "./recording";
 import type { NarrationStep, Moment, Script } from "./script";
 import { Transport } from "./transport";
@@ -143,6 +144,7 @@ export function Figure(props: FigureProps) {
         <figcaption>
           <Caption playback={playback} />
           {playback.rejection.value && <ActionError>{playback.rejection.value}</ActionError>}
+          <PredictionLine playback={playback} />
           {appearance !== "bare" && <Transport playback={playback} />}
           <EmbedButton embedding={() => embeddingOf(name, ref.current)} />
         </figcaption>

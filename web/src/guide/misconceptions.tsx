@@ -50,6 +50,11 @@ const isrOfOne = (minInSync: string): Script => ({
       do: [send(1)],
       until: { kinds: ["producer.acked", "producer.failed"], rec: 8 },
       highlight: "rec:8",
+      prediction: {
+        question: "Only the leader is in sync. What happens to a write with acks=all?",
+        choices: ["it is acknowledged", "it is rejected", "it waits for the followers"],
+        answer: ({ event }) => (event.kind === "producer.failed" ? "it is rejected" : "it is acknowledged"),
+      },
       text: ({ event }) =>
         event.kind === "producer.failed"
           ? `The leader rejects the next record with ${event.d.code}, so the application knows that the write failed.`

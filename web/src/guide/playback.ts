@@ -6,7 +6,7 @@ import { isMotionReduced } from "../shell/preferences";
 import { Player } from "../simulation/player";
 import { livePlayback, narrateLive } from "./live";
 import type { RecordedStep, Recording } from "./recording";
-import { type Moment, momentOf, type NarrationStep } from "./script";
+import { type Moment, momentOf, type NarrationStep, type Prediction } from "./script";
 
 /** The entity that the hovered or focused `Term` refers to. A figure highlights that entity and pauses its script. */
 export const hovered = signal<string | null>(null);
@@ -52,6 +52,18 @@ export class Playback {
   );
   readonly total: number;
 
+  readonly prediction: Prediction | undefined;
+  readonly guess = signal<string | undefined>(undefined);
+  /** The answer to `prediction`, once the figure has shown it to a reader who has guessed. */
+  readonly answer = signal<string | undefined>(undefined);
+  readonly isAwaitingGuess = computed(
+    () => !this.isPlaying.value && !this.isLive.value && !this.guess.value && this.isBeforeAnswer.value,
+  );
+  /** The index of the step that answers `prediction`, or -1. */
+  private readonly answerIndex: number;
+  private readonly isBeforeAnswer = computed(() => this.position.value === this.answerIndex - 1);
+  private hasWaitedForGuess = false;
+
   private readonly stepIndex = computed(() => Math.floor(this.position.value));
   private readonly frames = computed(() => framesAfter(this.steps.value, this.stepIndex.value, this.total));
   private readonly frameIndex = computed(() => {
@@ -82,7 +94,11 @@ export class Playback {
     private readonly narrationSteps: NarrationStep[],
     previous?: Playback,
   ) {
-    this.total = narrationSteps.filter(({ text }) => text).length;
+    const narrated = narrationSteps.filter(({ text }) => text);
+    this.total = narrated.length;
+    this.answerIndex = narrated.findIndex(({ prediction }) => prediction);
+    this.prediction = narrated[this.answerIndex]?.prediction;
+
     if (!previous) return;
     this.position.value = Math.min(previous.stepIndex.peek(), this.total - 1);
     this.isPlaying.value = previous.isPlaying.peek();
@@ -110,6 +126,12 @@ export class Playback {
           isInitial = false;
         });
       }),
+      effect(() => {
+        const step = this.steps.value[this.answerIndex];
+        if (!step || !this.guess.value || this.stepIndex.value < this.answerIndex) return;
+        const answer = this.prediction?.answer;
+        this.answer.value = typeof answer === "function" ? answer(step.moment) : answer;
+      }),
       this.selected.subscribe((id) => id !== null && this.inspect()),
       // The details of a selection can move the player or give it a command.
       effect(() => {
@@ -135,6 +157,13 @@ export class Playback {
     this.release();
     this.isPlaying.value = false;
     this.position.value = position;
+  }
+
+  /** Takes the reader's guess, and plays the script up to the answer, going back if necessary. */
+  predict(guess: string) {
+    this.seek(Math.min(this.position.value, this.answerIndex - 1));
+    this.guess.value = guess;
+    this.isPlaying.value = true;
   }
 
   /** Pauses at a time of the live run. */
@@ -174,6 +203,13 @@ export class Playback {
   private tick() {
     const [position, frames] = [this.position.value, this.frames.value];
     if (frames.length === 0) return;
+
+    if (this.isBeforeAnswer.value && !this.guess.value && !this.hasWaitedForGuess) {
+      this.hasWaitedForGuess = true;
+      this.isPlaying.value = false;
+      return;
+    }
+
     const next = Math.min(position + TICK_MS / lengthOf(frames), Math.floor(position) + 1);
     const isAtEnd = next === this.total || this.total === 1;
     if (isAtEnd && this.recording.script.keepsRunning) this.goLive();

@@ -42,6 +42,16 @@ export interface NarrationStep {
   text?: string | ((moment: Moment, before: Moment) => string);
   /** The subject of the caption: an entity id, `rec:17` or `key:ann`. */
   highlight?: string | ((moment: Moment) => string);
+  /** A question that this step answers. The figure asks it from the start, and waits once at the step before. */
+  prediction?: Prediction;
+}
+
+export interface Prediction {
+  /** Must make sense at every step. */
+  question: string;
+  choices: string[];
+  /** One of `choices`. */
+  answer: string | ((moment: Moment) => string);
 }
 
 /**

@@ -38,6 +38,11 @@ const script: Script = {
     },
     {
       until: { kinds: ["producer.failed"] },
+      prediction: {
+        question: "Broker 2 is healthy, but checkout cannot reach it. What happens to a record for P1?",
+        choices: ["another broker forwards it", "P1 gets a new leader", "its send times out"],
+        answer: "its send times out",
+      },
       text: "No other broker can take the record. The send times out after delivery.timeout.ms, 8 s in this figure.",
     },
   ],

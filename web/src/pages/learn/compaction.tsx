@@ -40,6 +40,12 @@ const script: Script = {
     { until: 4 * SECOND },
     {
       do: [sendRecord("dee", "Riga")],
+      prediction: {
+        question:
+          "The cleaner removes records from the middle of the log. What happens to the offsets of the later ones?",
+        choices: ["they stay the same", "they move down"],
+        answer: "they stay the same",
+      },
       until: COMPACTED,
       highlight: "rec:6",
       text: "The next segment closes, and the cleaner removes Rome and Lima. The tombstone stays for now.",

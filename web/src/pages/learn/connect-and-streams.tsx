@@ -44,6 +44,12 @@ const sourceCrash = (writes: string): Script => ({
     },
     {
       do: [heal(connector)],
+      prediction: {
+        question:
+          "The source connector sends rows, and crashes before it stores its offset. What happens to those rows?",
+        choices: ["they are lost", "they are sent again", "nothing"],
+        answer: "they are sent again",
+      },
       until: 5 * SECOND,
       highlight: "group:dw-sink",
       text: ({ group }) => {

@@ -44,6 +44,11 @@ const lostAck = (isIdempotent: string): Script => ({
     },
     {
       do: [heal("prod:checkout")],
+      prediction: {
+        question: "The ack for a record is lost, and the producer retries. How often is the record in the log?",
+        choices: ["not at all", "once", "twice"],
+        answer: ({ state }) => (state.ledger.stored_twice > 0 ? "twice" : "once"),
+      },
       until: allAcked,
       highlight: "key:cy",
       text: ({ state }) =>

@@ -39,6 +39,11 @@ function script(flushesBeforeAck: string): Script {
       { do: [heal("cluster")], until: { kinds: ["leader.elected"] } },
       {
         until: isBackInSync,
+        prediction: {
+          question: "All three machines lose power after the acks. How many of the four records are lost?",
+          choices: ["0", "1", "4"],
+          answer: ({ state }) => `${state.ledger.lost_acked}`,
+        },
         text: ({ state }) =>
           `The brokers return with what was on their disks. Acknowledged records lost: ${state.ledger.lost_acked}.`,
       },

@@ -28,7 +28,17 @@ const script = (strategy: string): Script => ({
       ({ billing }) => `C2 joins and is assigned P${billing?.members[1]?.assigned.join(" and P")}. C1 keeps the rest.`,
     ),
     grow(3, "Three consumers own one partition each. This is the group’s maximum parallelism."),
-    grow(4, "With four consumers and three partitions, one consumer is idle. It can take over if another one fails."),
+    {
+      ...grow(
+        4,
+        "With four consumers and three partitions, one consumer is idle. It can take over if another one fails.",
+      ),
+      prediction: {
+        question: "The group grows to four consumers. How many of them read?",
+        choices: ["1", "3", "4"],
+        answer: ({ group }) => `${group("billing").members.length - group("billing").idle}`,
+      },
+    },
   ],
 });
 

@@ -23,12 +23,19 @@ const script = (partitions: string): Script => ({
       (partition) =>
         `The second record for “ann” has the same hash, so it is appended to ${partition}, after the first.`,
     ),
-    order(
-      "joe",
-      5,
-      (partition) =>
-        `All five records for the busy key “joe” go to ${partition}, regardless of the load on each partition.`,
-    ),
+    {
+      ...order(
+        "joe",
+        5,
+        (partition) =>
+          `All five records for the busy key “joe” go to ${partition}, regardless of the load on each partition.`,
+      ),
+      prediction: {
+        question: "Five records in a row have the key “joe”. Where do they go?",
+        choices: ["to one partition", "to each partition in turn", "to the emptiest partition"],
+        answer: "to one partition",
+      },
+    },
   ],
 });
 

@@ -43,6 +43,11 @@ const script: Script = {
     {
       do: [heal(target)],
       until: { kinds: ["consumer.positioned"] },
+      prediction: {
+        question: "C1 commits offset 3, processes offsets 3 and 4, and crashes. At which offset does it resume?",
+        choices: ["0", "3", "4", "5"],
+        answer: ({ last }) => `${last("consumer.positioned").d.offset}`,
+      },
       text: ({ last }) => `C1 restarts and resumes at the committed offset, ${last("consumer.positioned").d.offset}.`,
     },
     ...consume(target, 4),

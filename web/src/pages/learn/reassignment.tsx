@@ -52,6 +52,11 @@ const restart: Script = {
     {
       do: [heal("broker:1")],
       until: ({ partition }) => partition(0).isr.includes(1) && partition(2).isr.includes(1),
+      prediction: {
+        question: "Broker 1 restarts and catches up. How many partitions does it lead then?",
+        choices: ["0", "1", "2"],
+        answer: ({ state }) => `${state.topics[0]?.partitions.filter(({ leader }) => leader === 1).length}`,
+      },
       highlight: "broker:1",
       text: "Broker 1 is back and in sync, but it leads nothing. Broker 2 still leads two partitions.",
     },

@@ -22,6 +22,11 @@ const script: Script = {
     },
     {
       until: { kinds: ["consumer.revoked"] },
+      prediction: {
+        question: "C3 crashes. Which partitions are revoked in the rebalance?",
+        choices: ["only C3’s", "all of them"],
+        answer: "all of them",
+      },
       text: ({ last }) =>
         `${last("consumer.revoked").d.member} learns of the rebalance from a heartbeat response and revokes its partition. Every member must do so.`,
     },

@@ -19,6 +19,11 @@ const script: Script = {
     },
     {
       do: [sendRecord("ann", "1 café")],
+      prediction: {
+        question: "A second record has the key “ann”. What happens to the first?",
+        choices: ["it stays", "it is overwritten", "it is marked as deleted"],
+        answer: "it stays",
+      },
       until: allAcked,
       text: "The same key again makes a second record. Its value has six characters but seven bytes, because é takes two.",
     },

@@ -20,6 +20,11 @@ const script: Script = {
     {
       until: { kinds: ["log.copied"] },
       highlight: "rec:9",
+      prediction: {
+        question: "One of the two followers has fetched a new record. Can consumers read it yet?",
+        choices: ["yes", "no"],
+        answer: ({ partition }) => (partition(0).hw === partition(0).leo ? "yes" : "no"),
+      },
       text: "One follower has replicated the record. The high watermark does not advance yet.",
     },
     {

@@ -27,7 +27,15 @@ const script: Script = {
       text: ({ partition }) =>
         `The oldest segment expires and is deleted as a whole. The log now starts at offset ${partition(0).start}.`,
     },
-    { until: { kinds: ["log.expired"] }, text: "The second segment is deleted too, although billing has not read it." },
+    {
+      until: { kinds: ["log.expired"] },
+      prediction: {
+        question: "A segment expires before billing has read it. What happens to it?",
+        choices: ["it waits for billing", "it is deleted"],
+        answer: "it is deleted",
+      },
+      text: "The second segment is deleted too, although billing has not read it.",
+    },
     {
       do: [heal(reader)],
       until: { kinds: ["consumer.positioned"], d: { why: "out_of_range" } },

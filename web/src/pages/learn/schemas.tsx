@@ -35,6 +35,11 @@ const evolution = (compatibility: string): Script => ({
     {
       do: sendWith("removed_field"),
       until: { kinds: ["producer.failed", "consumer.poisoned"] },
+      prediction: {
+        question: "The producer’s schema drops a field that billing needs. Which step fails?",
+        choices: ["the send", "the read", "neither"],
+        answer: ({ event }) => (event.kind === "producer.failed" ? "the send" : "the read"),
+      },
       highlight: "registry",
       text: ({ event }) =>
         event.kind === "producer.failed"

@@ -28,7 +28,14 @@ const script: Script = {
   narrationSteps: [
     linger(5, "a slow producer rarely finds a second record in time"),
     linger(100, "records start to share a header and a request"),
-    linger(500, "the broker handles far fewer requests"),
+    {
+      ...linger(500, "the broker handles far fewer requests"),
+      prediction: {
+        question: "The producer sends 20 records per second. How many share a batch with linger.ms=500?",
+        choices: ["1", "about 10", "about 20", "about 500"],
+        answer: "about 10",
+      },
+    },
   ],
   keepsRunning: true,
   narrate: describeLatestBatch,

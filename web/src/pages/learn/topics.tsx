@@ -24,6 +24,11 @@ const script: Script = {
       do: [send(1, 1)],
       until: allAcked,
       highlight: "rec:13",
+      prediction: {
+        question: "A record gets offset 5 in P2. Which offset does the next record get, in P1?",
+        choices: ["0", "2", "6"],
+        answer: ({ partition }) => `${partition(1).leo - 1}`,
+      },
       text: ({ partition }) =>
         `A later record gets the lower offset ${partition(1).leo - 1} in P1. Offsets in different partitions are not comparable.`,
     },

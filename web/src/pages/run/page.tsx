@@ -10,7 +10,7 @@ import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
 import { variantOf } from "../../simulation/simulation";
-import { Guess, NarrationHistory, StepTimeline } from "./steps";
+import { NarrationHistory, StepQuiz, StepTimeline } from "./steps";
 import { PLAYBACK, readingTime, stageOf, narrate } from "./playback";
 import { Expectations, Next, Results } from "./ending";
 import { useOutcomes } from "./outcomes";
@@ -91,7 +91,7 @@ function Progress({ player, view }: { player: Player; view: View }) {
           .
         </>
       )}
-      <Guess player={player} steps={narrated} now={isDiverged ? undefined : narrated[reached - 1]} />
+      <StepQuiz player={player} steps={narrated} now={isDiverged ? undefined : narrated[reached - 1]} />
     </>
   );
 }

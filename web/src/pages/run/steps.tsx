@@ -1,42 +1,30 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Step } from "../../contract";
-import { Menu } from "../../controls/menu";
+import { Guess } from "../../controls/guess";
 import { stepScale } from "../../frame/time-scale";
 import { Timeline } from "../../frame/timeline";
 import { seconds } from "../../text/format";
 import type { Player } from "../../simulation/player";
 import { ofKind, type View } from "../../simulation/view";
 
-/**
- * Shows the quiz of the step `now`, if any. The user's guess is shown again at the step that answers it. Guesses are
- * not scored.
- */
-export function Guess({ player, steps, now }: { player: Player; steps: Step[]; now: Step | undefined }) {
+/** Shows the quiz of the step `now`, if any. The user's guess is shown again at the step that answers it. */
+export function StepQuiz({ player, steps, now }: { player: Player; steps: Step[]; now: Step | undefined }) {
   const [guesses, setGuesses] = useState<Record<string, string>>({});
   useEffect(() => setGuesses({}), [player.setup?.spec]);
   if (!now) return null;
   const quiz = now.quiz ?? steps.find(({ quiz }) => quiz && quiz.answered_in === now.id)?.quiz;
   if (!quiz) return null;
-  const guess = guesses[quiz.question];
-  if (!now.quiz) return guess ? <>{`${quiz.question} You guessed: ${guess}.`}</> : null;
-  const choices = quiz.choices.map((label) => ({
-    label,
-    run() {
-      setGuesses({ ...guesses, [quiz.question]: label });
-      player.play();
-    },
-  }));
-  const pauseAndOffer = async () => {
-    player.pause();
-    return choices;
-  };
   return (
-    <>
-      {quiz.question}{" "}
-      <Menu appearance="word" items={pauseAndOffer}>
-        {guess ?? "Guess"}
-      </Menu>
-    </>
+    <Guess
+      quiz={quiz}
+      guess={guesses[quiz.question]}
+      isAnswered={!now.quiz}
+      onOpen={() => player.pause()}
+      onGuess={(guess) => {
+        setGuesses({ ...guesses, [quiz.question]: guess });
+        player.play();
+      }}
+    />
   );
 }
 

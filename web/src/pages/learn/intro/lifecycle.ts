@@ -56,6 +56,11 @@ export const LIFECYCLE: Script = {
     {
       until: 100_000,
       highlight: ({ partition }) => `rep:${part}@${partition(1).leader}`,
+      prediction: {
+        question: "Broker 2, which leads P1, will crash. When can P1 take records again?",
+        choices: ["at once", "after a few seconds", "when Broker 2 returns"],
+        answer: "after a few seconds",
+      },
       text: ({ partition }) => `Its ring runs empty. The controller elects Broker ${partition(1).leader} from the ISR.`,
     },
     {
