@@ -32,6 +32,7 @@ import type { StageProps, View } from "../simulation/view";
 import { CopyLink } from "./copy-link";
 import { Help, useSceneKeys } from "./help";
 import { Layout } from "./layout";
+import { useSubjectInView } from "./subject";
 import { Timeline } from "./timeline";
 import { PlaybackControls } from "./playback-controls";
 
@@ -45,6 +46,10 @@ export interface SceneProps {
   title: string;
   claims: Claims;
   narration: Slot<NarrationText>;
+  /** Whether the narration follows a script. On a phone, the page then scrolls to each step's subject as it plays. */
+  hasSteps?: boolean;
+  /** Text between the narration and the drawing. */
+  introduction?: ComponentChildren;
   stage: Slot;
   /** The drawing for each of two compared runs. Default: the cluster drawing. */
   comparedStage?: ComponentType<StageProps>;
@@ -83,6 +88,7 @@ export function Scene(props: SceneProps) {
   const symbols = useMemo(() => keySymbols(player.setup?.spec, player.setup?.run.commands), [player.setup]);
   const otherRun = useOtherRun(player);
   useSceneKeys(player);
+  useSubjectInView(view ? stepOf(props, view, text) : undefined);
   useEffect(prepareFonts, []);
   return (
     <CommandContext.Provider value={sendCommands}>
@@ -96,7 +102,12 @@ export function Scene(props: SceneProps) {
           isAtStandstill={player.isAtStandstill.value && player.isPlaying.value}
           tools={view && <CopyLink player={player} />}
           text={word ? [`${word}.`, GLOSSARY[word].meaning] : text}
-          notice={<Notice player={player} />}
+          notice={
+            <>
+              {props.introduction}
+              <Notice player={player} />
+            </>
+          }
           stage={
             !view && preview ? (
               stage(preview)
@@ -134,6 +145,12 @@ export function Scene(props: SceneProps) {
       </KeySymbolsContext.Provider>{" "}
     </CommandContext.Provider>
   );
+}
+
+/** Identifies the step that is narrated. A free run has steps only while it is paused, and not before it has begun. */
+function stepOf({ player, hasSteps }: SceneProps, view: View, text: NarrationText): string | undefined {
+  if (view.t_us === 0 && !view.state.narration) return undefined;
+  return hasSteps || !player.isPlaying.value ? withoutAmounts(text) : undefined;
 }
 
 /**

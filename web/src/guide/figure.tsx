@@ -113,6 +113,8 @@ export function Figure(props: FigureProps) {
           IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined
         }
         data-claims={props.claims.join(";")}
+        // A touch screen never reports that the pointer has left a term.
+        onPointerDown={() => (hovered.value = null)}
         aria-label={name}
         aria-busy={isRecording || Boolean(player?.isBusy.value)}
       >

@@ -8,7 +8,7 @@ import { livePlayback, narrateLive } from "./live";
 import type { RecordedStep, Recording } from "./recording";
 import { type Moment, momentOf, type NarrationStep, type Prediction } from "./script";
 
-/** The entity that the hovered or focused `Term` refers to. A figure highlights that entity and pauses its script. */
+/** The entity that the hovered or focused `Term` refers to. A figure highlights that entity. */
 export const hovered = signal<string | null>(null);
 
 const TICK_MS = 40;
@@ -108,7 +108,7 @@ export class Playback {
   start(): () => void {
     const stops = [
       effect(() => {
-        if (!this.isPlaying.value || !this.isInView.value || this.isLive.value || hovered.value) return;
+        if (!this.isPlaying.value || !this.isInView.value || this.isLive.value) return;
         const timer = setInterval(() => this.tick(), TICK_MS);
         return () => clearInterval(timer);
       }),

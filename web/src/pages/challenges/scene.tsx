@@ -41,6 +41,7 @@ export function ChallengeScene({ slug }: { slug: string }) {
         title={spec?.name ?? summaryOf(route)?.title ?? "Challenge"}
         claims={["a crash keeps the log"]}
         narration={(view) => narration(view).text}
+        introduction={attempt && <p class="brief">{attempt.challenge.brief}</p>}
         stage={(view) => Stage && <Stage view={view} highlight={narration(view).highlight} />}
         settings={() => attempt && <Moves {...attempt} />}
         faults={({ state }) => (attempt ? bind(player, allowedFaults(attempt.challenge, state)) : [])}
@@ -104,7 +105,6 @@ function Moves(attempt: Attempt) {
   const secondsLeft = Math.ceil(((player.setup?.spec.duration_us ?? 0) - view.t_us) / SECOND);
   return (
     <>
-      <p class="brief">{challenge.brief}</p>
       {options.length > 0 && (
         <div class="row moves" role="group" aria-label="Moves">
           <Buttons actions={options} />

@@ -42,6 +42,7 @@ export default function Page() {
       title="One record"
       claims={["a crash keeps the log"]}
       narration={(view) => narrate(view).text}
+      hasSteps
       stage={(view) => <Stage view={view} highlight={narrate(view).highlight} />}
       time={(view) => <StepTimeline view={view} player={player} />}
       controls={(view) => <BackAndNext view={view} player={player} />}

@@ -32,6 +32,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
       title={spec?.name ?? summaryOf(route)?.title ?? "Scenario"}
       claims={["a crash keeps the log"]}
       narration={narration}
+      hasSteps
       stage={(view) => Stage && <Stage view={view} highlight={narrate(view).highlight} />}
       comparedStage={isAboutSkew ? Stage : undefined}
       settings={(view) => <Progress player={player} view={view} />}
