@@ -46,6 +46,39 @@ test("the settings change partitions, replication factor, acks and consumers", a
   await expectCleanLayout(page);
 });
 
+test("the settings lead to the loss of a record with acks=1", async ({ page }) => {
+  await open(page, "explore/sandbox?t=1");
+  await choose(page, /^acks/, "acks=1");
+  await click(page, "cut Broker 1 off from them");
+  await expect(page.locator(".rule")).toContainText(/in P0 as written that only Broker 1 has/);
+  await click(page, "Crash Broker 1");
+  await advance(page, 12);
+  await expect(page.getByTestId("ledger-lost-acked")).toHaveText(/^[1-9]/);
+});
+
+test("a setting that is not in effect says why, until it is", async ({ page }) => {
+  const pending = page.locator(".rule").getByRole("status");
+  await open(page, "explore/sandbox?variant=payments&t=1");
+  await expect(pending).toBeEmpty();
+  await choose(page, /^Replication factor/, "1");
+  await expect(pending).toContainText("min.insync.replicas=2 acts as 1");
+
+  await page.getByRole("switch", { name: "Power of Broker 3" }).click();
+  await choose(page, /^Replication factor/, "3");
+  await expect(pending).toContainText(/has not finished.*needs Broker 3/);
+  await expect(page.getByRole("button", { name: "Replication factor: 1, changing to 3" })).toBeVisible();
+  await page.getByRole("switch", { name: "Power of Broker 3" }).click();
+  await advance(page, 20);
+  await expect(pending).toBeEmpty();
+
+  await page.getByText("More settings").click();
+  await choose(page, /^retention.ms/, "10000");
+  await expect(pending).toContainText("Retention has deleted nothing yet");
+  await choose(page, /^segment.ms/, "5000");
+  await advance(page, 6);
+  await expect(pending).toBeEmpty();
+});
+
 test("replicas move to an added broker and off a removed one, in the same run", async ({ page }) => {
   await open(page, "explore/sandbox?t=5");
   await choose(page, /^Brokers/, "4 brokers");

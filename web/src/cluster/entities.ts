@@ -30,8 +30,22 @@ export interface TopicPartition {
 }
 
 /** Whether `acks=all` writes are rejected. The replicas that a move is adding do not raise the minimum. */
-export function isUnderMinIsr(topic: Topic, { isr, replicas, adding }: Partition): boolean {
-  return isr.length < Math.min(topic.min_isr, replicas.length - adding.length);
+export function isUnderMinIsr(topic: Topic, partition: Partition): boolean {
+  return partition.isr.length < Math.min(topic.min_isr, replicaCount(partition));
+}
+
+/** Whether a reassignment of the partition is in progress. */
+export const isMoving = ({ adding, removing }: Partition) => adding.length + removing.length > 0;
+
+/** Returns the number of replicas, without those that a move is still adding. */
+export const replicaCount = ({ replicas, adding }: Partition) => replicas.length - adding.length;
+
+/** Returns the replication factor that is in effect: `3`, or `1 to 3` if only some partitions have been moved. */
+export function replicationFactorOf({ rf, partitions }: Topic, { src }: State): string {
+  // The live cluster's drawing may have only some of a topic's partitions.
+  if (src === "live" || partitions.length === 0) return `${rf}`;
+  const counts = partitions.map(replicaCount);
+  return [...new Set([Math.min(...counts), Math.max(...counts)])].join(" to ");
 }
 
 export const partitionsOf = (state: State): TopicPartition[] =>

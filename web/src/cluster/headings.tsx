@@ -8,7 +8,7 @@ import { fit, fitName, textWidth } from "../marks/measure";
 import { count, number } from "../text/format";
 import type { GlossaryTerm } from "../text/glossary";
 import { LINE_HEIGHT } from "./client-layout";
-import { countPartitions, hasStaleMetadata, type PartialTopic } from "./entities";
+import { countPartitions, hasStaleMetadata, replicationFactorOf, type PartialTopic } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import type { Column, Fact } from "./layout";
 
@@ -117,14 +117,15 @@ export function Headings(layer: Layer) {
   );
 }
 
-function TopicHeading({ layout, highlight, topic }: Layer & { topic: PartialTopic }) {
+function TopicHeading({ layout, state, highlight, topic }: Layer & { topic: PartialTopic }) {
   const x = layout.columns.find((column) => column.topic === topic)?.x;
   if (x === undefined) return null;
   const [id, y] = [`topic:${topic.id}`, layout.headingsY + TOPIC_Y];
   const width = topic.partitions.length * layout.columnWidth - 6;
   const [name, partitions] = [fitName(topic.id, width + 6, "strong"), countPartitions(topic)];
   const prefix = textWidth(`topic ${name}`, "strong") + 36 <= width ? "topic " : "";
-  const details = [`${partitions}, replication factor ${topic.rf}`, `${partitions}, RF ${topic.rf}`, `RF ${topic.rf}`];
+  const rf = replicationFactorOf(topic, state);
+  const details = [`${partitions}, replication factor ${rf}`, `${partitions}, RF ${rf}`, `RF ${rf}`];
   return (
     <Selectable
       id={id}

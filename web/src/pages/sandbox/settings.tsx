@@ -1,5 +1,6 @@
+import { isMoving, replicationFactorOf } from "../../cluster/entities";
 import { groupKind } from "../../cluster/titles";
-import type { Command, Group, Keys, Producer, Topic } from "../../contract";
+import type { Command, Group, Keys, Producer, State, Topic } from "../../contract";
 import { ACKS, amounts, COMMITS, partitionCounts, processingTimes } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
@@ -7,7 +8,9 @@ import { count } from "../../text/format";
 import { change } from "../../simulation/change";
 import { variantOf } from "../../simulation/simulation";
 import { producerSpecOf, type SandboxContext } from "./context";
+import { pendingSettings } from "./pending";
 import { MANY_KEYS, PRESETS, SANDBOX_SPEC } from "./presets";
+import { WeakAcks } from "./weak-acks";
 
 const ACKS_BY_NAME = ACKS.map(({ value, label }) => ({ value, label: `acks=${value}`, note: `waits for ${label}` }));
 
@@ -27,6 +30,12 @@ export function SettingsSentence(sandbox: SandboxContext) {
       </p>
       {producer && <ProducerSettings {...sandbox} producer={producer} />}
       {group && <GroupSettings {...sandbox} group={group} />}
+      <div role="status">
+        {pendingSettings(sandbox).map((sentence) => (
+          <p class="pending">{sentence}</p>
+        ))}
+      </div>
+      {topic && producer && <WeakAcks {...sandbox} topic={topic} producer={producer} />}
     </>
   );
 }
@@ -86,12 +95,20 @@ function Subject({
   );
 }
 
+/** Returns the replication factor in effect, followed by the one that a move leads to. */
+function describeFactor(topic: Topic, state: State): string {
+  const [current, moving] = [replicationFactorOf(topic, state), topic.partitions.find(isMoving)];
+  const goal = moving ? `${moving.replicas.length - moving.removing.length}` : current;
+  return goal === current ? current : `${current}, changing to ${goal}`;
+}
+
 function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
   const { player, state, limits, topic, set } = sandbox;
   const [target, now] = [`topic:${topic.id}`, topic.partitions.length];
+  const factor = describeFactor(topic, state);
   const factors = range(1, limits.rf + 1).map((value) => ({
-    value,
-    note: value === topic.rf ? undefined : "reassigns the partitions",
+    value: `${value}`,
+    note: `${value}` === factor ? undefined : "reassigns the partitions",
     disabled: value > state.brokers.length ? "The replication factor cannot exceed the number of brokers." : undefined,
   }));
   return (
@@ -106,9 +123,9 @@ function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
       , replication factor{" "}
       <Setting
         name="Replication factor"
-        value={topic.rf}
+        value={factor}
         choices={factors}
-        onChange={(rf) => change(player, { type: "reassign", target, rf })}
+        onChange={(rf) => change(player, { type: "reassign", target, rf: Number(rf) })}
       />{" "}
       and min.insync.replicas{" "}
       <Setting
