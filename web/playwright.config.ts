@@ -25,10 +25,10 @@ export default defineConfig({
   projects: [
     { name: "unit", testMatch: "*.unit.ts" },
     { name: "checks", testMatch: "*.spec.ts" },
-    // The part of `checks` that `cargo xtask check` runs: the console, the live view, and a simulation.
+    // The part of `checks` that `cargo xtask check` runs: the console, the live view, a simulation, and some figures.
     {
       name: "smoke",
-      testMatch: /(console\/(navigation|problems|security|topics)|tests\/produce)\.spec\.ts$/,
+      testMatch: /(console\/(navigation|problems|security|topics)|tests\/(claims|produce))\.spec\.ts$/,
       grepInvert: /@soak/,
     },
     { name: "speed", testMatch: "*.speed.ts" },

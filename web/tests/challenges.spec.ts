@@ -40,6 +40,23 @@ test("a wrong move loses with a reason, and the hints lead to the solution", asy
   await expect(narration(page)).toContainText("That is one solution.");
 });
 
+test("a double click spends one move, and a complaint ends with its cause", async ({ page }) => {
+  await open(page, "explore/challenges/survive-the-sale");
+  const moves = async () => parseInt(await page.getByText(/moves? and/).innerText());
+  const before = await moves();
+  await page.getByRole("group", { name: "Moves" }).getByRole("button").first().dblclick();
+  await waitForIdle(page);
+  expect(await moves()).toBe(before - 1);
+
+  await open(page, "explore/challenges/survive-a-blackout");
+  await click(page, "flush.messages=1");
+  await page.getByRole("button", { name: "min.insync.replicas=3" }).dispatchEvent("click");
+  await expect(page.getByRole("alert")).toContainText("no moves left");
+  await click(page, "Skip to the verdict");
+  await expect(narration(page)).toContainText("Solved.");
+  expect(await page.getByRole("alert").count()).toBe(0);
+});
+
 test("a corrupt record is drawn, and so is its repair", async ({ page }) => {
   await open(page, "explore/run/self-repair?act=flip&t=0");
   await expect(page.locator(".stage .crack")).toHaveCount(1);

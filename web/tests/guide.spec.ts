@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { Page } from "@playwright/test";
 import type { Spec } from "../src/contract";
 import { stepLink, SCENARIO_STEPS } from "../src/guide/scenario-steps";
-import type { CHAPTERS } from "../src/pages/learn/chapters";
+import { CHAPTERS } from "../src/pages/learn/chapters";
 import { TERMS } from "../src/text/terms";
 import { caption, captionsOf, chooseIn, figure, showStep, steps } from "./harness/figure";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
@@ -123,6 +123,31 @@ test("the reader can move a replica, delete a key and cut the power in the figur
   await expectAccessible(page);
 });
 
+test("each chapter asks for a prediction, and answers it with one of its choices", async ({ page }) => {
+  test.slow();
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  for (const { slug } of CHAPTERS.filter(({ slug }) => slug !== "glossary")) {
+    await test.step(slug, async () => {
+      await page.goto(`learn/${slug}`);
+      const name = await page.locator("figure:has(.prediction)").getAttribute("aria-label");
+      const shown = await figure(page, name!);
+      const verdict = shown.locator(".prediction").getByRole("status");
+
+      await shown.getByRole("button", { name: "Guess" }).click();
+      await shown.getByRole("menuitem").first().waitFor();
+      const choices = await shown.getByRole("menuitem").locator("span").allInnerTexts();
+      await shown.getByRole("menuitem").first().click();
+      await steps(shown).dispatchEvent("keydown", { key: "Home" });
+      await expect(verdict).toBeEmpty();
+
+      await steps(shown).dispatchEvent("keydown", { key: "End" });
+      await expect(verdict).not.toBeEmpty();
+      const verdicts = ["That is right.", ...choices.slice(1).map((choice) => `The outcome: ${choice}.`)];
+      expect(verdicts).toContain(await verdict.innerText());
+    });
+  }
+});
+
 test("only visible figures start a simulation", async ({ page }) => {
   const simulations = countSimulations(page);
   await page.goto("learn/misconceptions");
@@ -134,7 +159,10 @@ test("a figure plays automatically and responds to the keyboard", async ({ page 
   await page.emulateMedia({ colorScheme: "dark" });
   await page.goto("learn/replication");
   const shown = await figure(page);
-  await expect(caption(shown)).not.toContainText("All three replicas have the same");
+  await expect(shown.locator(".prediction")).toHaveClass(/is-due/);
+  await expect(caption(shown)).toContainText("The leader appends a record");
+  await page.keyboard.press("Space");
+  await expect(shown.getByRole("button", { name: "Pause" })).toBeVisible();
   await page.keyboard.press("Space");
   await expect(shown.getByRole("button", { name: "Play" })).toBeVisible();
   await steps(shown).focus();
