@@ -53,7 +53,9 @@ export const CHECKS: Record<Claim, Check> = {
     // The first chapter draws the committed offset as a bookmark, which names the consumer.
     for (const { cells, bookmarks } of logsIn(now)) {
       for (const { x, text: name } of bookmarks) {
-        const consumer = withId(now, /^cons:/).find(({ label }) => label.startsWith(`${name},`));
+        const consumer = withId(now, /^cons:/).find(
+          ({ label }) => label.startsWith(`${name},`) && label.includes("lag"),
+        );
         const unread = cells.filter((cell) => cell.x > x).length;
         if (consumer) yield numberIn(consumer.label, /lag (\d+)/) === unread || `${consumer.label}: ${unread} drawn`;
       }
@@ -220,9 +222,9 @@ export const CHECKS: Record<Claim, Check> = {
 
   *"a poison pill blocks a consumer that crashes"(now) {
     if (!hasSetting(now, "Error handling: crashes")) return;
-    for (const { group } of readersIn(now)) {
-      const pill = group.received.findIndex(({ text }) => text === "error");
-      if (pill >= 0) yield pill === group.received.length - 1 || `${group.id} has read past a poison pill`;
+    for (const { group, log } of readersIn(now)) {
+      for (const pill of log.flawed)
+        yield group.received.every(({ x }) => x < pill.x + 5) || `${group.id} has read past a poison pill`;
     }
   },
 

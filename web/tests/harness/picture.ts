@@ -21,6 +21,8 @@ export interface DrawnEntity {
   cells: DrawnCell[];
   /** The left edges of the records that a group has received, and whether it could read them. */
   received: { x: number; text: string }[];
+  /** The red outlines of a log's unreadable or duplicate records. */
+  flawed: { x: number }[];
   /** The committed offsets that point into a log. */
   bookmarks: { x: number; text: string }[];
 }
@@ -68,7 +70,9 @@ export function readPicture(root: HTMLElement): Picture {
     Math.min(one.bottom, other.bottom) - Math.max(one.top, other.top) > 2;
   const words = all(".drawing text").filter(({ textContent }) => textContent);
   const buttons = all(".drawn-button circle").map(boxOf);
-  const covered = words.filter((word) => buttons.some((button) => overlaps(button, boxOf(word))));
+  // A message's name travels with it, above everything else.
+  const fixed = words.filter((word) => !word.closest(".messages"));
+  const covered = fixed.filter((word) => buttons.some((button) => overlaps(button, boxOf(word))));
   const cut = words.filter(({ textContent }) => / [\d.,]+ ?…$/.test(textContent));
   const outside = all(".drawing .cell").filter((cell) => boxOf(cell).right > boxOf(cell.closest("svg")!).right + 2);
 
@@ -84,6 +88,7 @@ export function readPicture(root: HTMLElement): Picture {
       text: textOf(all("text", entity)),
       cells: all(".cell", entity).map(readCell),
       received: all(".pipeline-received", entity).map((mark) => ({ ...placed(mark), x: boxOf(mark).x })),
+      flawed: all(".pipeline-flawed", entity).map((outline) => ({ x: boxOf(outline).x })),
       bookmarks: all(".bookmark", entity).map(placed),
     })),
     readouts: Object.fromEntries(

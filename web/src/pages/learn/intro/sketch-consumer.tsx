@@ -25,7 +25,7 @@ export function SketchConsumer({ moment, layout, hasGroup, consumer }: SketchPar
   const [isBehind, room] = [lag >= HIGH_LAG, box.width - 20];
   return (
     <>
-      <Selectable id={id} label={`${name}, ${status}, lag ${lag}`} box={box}>
+      <Selectable id={id} label={`${name}, ${status}${owned.length > 0 ? `, lag ${lag}` : ""}`} box={box}>
         <MachineBox {...box} kind="consumer" isDown={isOff(member)} />
         {hasGroup && (
           <Ring x={x + 5} y={box.y + 16} left={sessionLeft(moment.t_us, member.last_heartbeat_us, group.session_us)} />
