@@ -1,5 +1,5 @@
 import type { ComponentType } from "preact";
-import { Hatch } from "./marks/cell";
+import { Hatch } from "./marks/hatch";
 import { ErrorPage, ErrorBoundary } from "./shell/error-page";
 import { route, type PageProps } from "./shell/route";
 

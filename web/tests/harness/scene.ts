@@ -9,10 +9,14 @@ import type { Run } from "../../src/contract";
  * needed.
  */
 export const waitForIdle = (page: Page) =>
-  page.waitForFunction(() => document.querySelector('main[aria-busy="false"]') !== null, null, {
-    polling: 5,
-    timeout: 120_000,
-  });
+  page.waitForFunction(
+    () => document.querySelector('main[aria-busy="false"]') && !document.querySelector('.panel > [aria-busy="true"]'),
+    null,
+    {
+      polling: 5,
+      timeout: 120_000,
+    },
+  );
 
 /** Opens a scene, such as `explore/cluster?t=5`. A link with `t` opens paused. */
 export async function open(page: Page, path: string) {
