@@ -9,7 +9,7 @@ export function PredictionLine({ playback }: { playback: Playback }) {
   const [guess, answer] = [playback.guess.value, playback.answer.value];
   return (
     <div class={playback.isAwaitingGuess.value ? "prediction is-due" : "prediction"}>
-      <b>Predict</b>{" "}
+      <b>Predict:</b>{" "}
       <Guess
         quiz={prediction}
         guess={guess}

@@ -26,6 +26,7 @@ export function WeakAcks(props: Props) {
           {action.label}
         </button>
       )}
+      {action && "."}
       {errorMessage}
     </p>
   );
