@@ -76,6 +76,7 @@ test.describe("@soak", () => {
         for (const name of names) {
           const reader = await readerOf(page, name, seed);
           await chooseNth(page.getByRole("figure", { name }), seed - 1);
+          await reader.lookAtOutcome();
           await test.step(`${name}, seed ${seed}`, () => reader.pressAtRandom(PRESSES));
           readers.push(reader);
         }

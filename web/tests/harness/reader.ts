@@ -53,6 +53,16 @@ export class Reader {
     }
   }
 
+  /** Checks the claims at the end of a figure's script, and returns to its start. */
+  async lookAtOutcome() {
+    for (const slider of await this.root.getByRole("slider", { name: "Steps" }).all()) {
+      for (const key of ["End", "Home"]) {
+        await slider.dispatchEvent("keydown", { key });
+        await this.look(`Steps ${key}`);
+      }
+    }
+  }
+
   /** Presses the button or the switch with this name. */
   async press(name: string) {
     await this.root.getByRole("button", { name, exact: true }).or(this.root.getByRole("switch", { name })).click();
@@ -129,7 +139,8 @@ async function pressSomething(root: HTMLElement, dice: { control: number; option
           dice.control / LEAVING,
         )
       : pick(
-          ".drawn-button, .slider input, :is(.figure-controls, .scene-keys, .turn) .button, .scene > .rule button:not(.menu *), [aria-label='Break something']",
+          `.drawn-button, .slider input, :is(.figure-controls, .scene-keys, .turn) .button,
+           .scene > .rule button:not(.menu *), [aria-label="Break something"]`,
           (dice.control - LEAVING) / (1 - LEAVING),
         );
   if (!control) return "nothing";
