@@ -142,7 +142,7 @@ export function Scene(props: SceneProps) {
           time={<Time {...props} />}
           panel={view && <Panel {...props} view={view} otherRun={otherRun} />}
         />
-      </KeySymbolsContext.Provider>{" "}
+      </KeySymbolsContext.Provider>
     </CommandContext.Provider>
   );
 }

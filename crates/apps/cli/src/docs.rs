@@ -92,7 +92,8 @@ fn search(manual: &Manual, query: &str, cx: &Context) -> Result<()> {
     // An excerpt is too long for a column.
     let paragraph = |Item { name, title, text }: &Item| {
         let excerpt = text.iter().filter(|text| !text.is_empty()).map(|text| format!("  {text}"));
-        Vec::from_iter([title.clone()].into_iter().chain(excerpt).chain([format!("  ottla docs {name}")]))
+        let command = format!("  {}", Command::new("docs").arg(name));
+        Vec::from_iter([title.clone()].into_iter().chain(excerpt).chain([command]))
     };
     cx.print(&items.iter().map(paragraph).fold(report, Report::lines))
 }
@@ -102,7 +103,10 @@ fn table(items: &[Item]) -> Table {
 }
 
 fn explain(manual: &Manual, error: NotFound<'_>) -> Error {
-    let offer = |error: Error, file: &File| error.hint(format!("ottla docs {}    # {}", file.name(), file.title()));
+    let offer = |error: Error, file: &File| {
+        let command = Command::new("docs").arg(file.name());
+        error.hint(format!("{command}    # {}", file.title()))
+    };
 
     match error {
         NotFound::Ambiguous { name, candidates } => {

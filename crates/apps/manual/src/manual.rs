@@ -61,7 +61,7 @@ impl Manual {
     /// Fails unless exactly one file matches, and that file has the section.
     pub fn find(&self, typed: &str) -> Result<Found<'_>, NotFound<'_>> {
         let typed = typed.trim().trim_start_matches(['`', '(', '<']).trim_end_matches(['`', ')', '>', '.', ',']);
-        let typed = typed.strip_prefix("ottla docs ").unwrap_or(typed);
+        let typed = typed.strip_prefix("ottla docs ").unwrap_or(typed).trim_matches('\'');
         let (location, heading) = typed.split_once('#').unwrap_or((typed, ""));
         let file = self.find_file(name_in(location))?;
         if heading.is_empty() {

@@ -89,14 +89,16 @@ impl<'a> Candidate<'a> {
         let title = words(&page_title);
 
         let candidate = |section: Section| {
-            let (heading, body) = (words(&section.heading), words(&section.body));
+            let heading = words(&section.heading);
+            let body = words(&section.body);
             let terms = Vec::from_iter(terms.iter().map(|term| Occurrences {
                 is_in_heading: term.count_in(&heading) > 0,
                 is_in_title: term.count_in(&title) > 0,
                 in_body: term.count_in(&body),
             }));
 
-            let (heading_length, body_length) = (heading.len(), body.len());
+            let heading_length = heading.len();
+            let body_length = body.len();
             Self { page, page_title: page_title.clone(), section, heading_length, body_length, terms }
         };
         sections.into_iter().map(candidate).collect()

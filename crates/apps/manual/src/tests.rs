@@ -64,7 +64,7 @@ fn page_is_found_as_people_type_or_paste_it() {
         ("https://node-1:9080/proxy/docs/operate/security/?q=a#steps-1", "operate/security#steps-1"),
         ("(../reference/security.md#ACLs).", "reference/security#acls"),
         ("Disks#A disk is full", "troubleshoot/disks#a-disk-is-full"),
-        ("`ottla docs operate/security`.", "operate/security"),
+        ("`ottla docs 'operate/security#steps'`.", "operate/security#steps"),
         ("disks.html", "troubleshoot/disks"),
         ("troubleshoot/", "troubleshoot"),
         ("troubleshoot/README.md", "troubleshoot"),
@@ -109,7 +109,7 @@ fn text_has_the_commands_that_follow_its_links() {
 Read the **reference** [1], the guide [2] and
 the benchmarks [3]. (Figure: A lock)
 
-  [1] ottla docs reference/security#acls
+  [1] ottla docs 'reference/security#acls'
   [2] http://localhost:9080/learn/keys (on a running node)
   [3] bench/README.md (in the repository)
 
@@ -128,7 +128,7 @@ Use the unit [1] for <node>, as above [2].
 ```
 
   [1] ottla docs deploy/ottla.service
-  [2] ottla docs operate/security#secure-a-cluster
+  [2] ottla docs 'operate/security#secure-a-cluster'
 
 ### Steps
 

@@ -5,6 +5,7 @@
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use ottla_text::shell::Command;
 use pulldown_cmark::{Event, LinkType, Tag, TagEnd};
 
 use crate::file::{File, FileKind};
@@ -82,7 +83,7 @@ impl Manual {
 
     fn note(&self, page: &File, link: &str) -> String {
         match self.resolve(page, link) {
-            Target::Manual(file, anchor) => format!("ottla docs {}", file.address(anchor)),
+            Target::Manual(file, anchor) => Command::new("docs").arg(file.address(anchor)).to_string(),
             Target::Console(_) => format!("{link} (on a running node)"),
             Target::Web => link.to_owned(),
             Target::Repository(path) => format!("{path} (in the repository)"),

@@ -13,7 +13,7 @@ fn docs(args: &[&str]) -> Outcome {
 
 /// Runs a command that Ottla has printed, and returns its output.
 fn follow(line: &str) -> String {
-    let args = line.strip_prefix("ottla docs").unwrap().split_whitespace();
+    let args = line.strip_prefix("ottla docs").unwrap().split_whitespace().map(|word| word.trim_matches('\''));
     docs(&Vec::from_iter(args.take_while(|word| !["#", ">"].contains(word)))).success()
 }
 
