@@ -3,6 +3,8 @@
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
+use std::time::UNIX_EPOCH;
 
 use bytes::Bytes;
 use ottla_engine::api::ListenerType;
@@ -166,14 +168,13 @@ pub(crate) fn request_frame(correlation_id: i32, version: i16, body: &RequestBod
 
 /// Builds a batch with one record per value.
 pub(crate) fn batch<V: AsRef<[u8]>>(values: &[V]) -> Bytes {
+    // Retention would delete a record with a fixed date from any test that lasts until the first retention check.
+    static START: LazyLock<Timestamp> =
+        LazyLock::new(|| Timestamp::new(UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap()));
+
     let mut builder = BatchBuilder::new();
     for value in values {
-        builder.push(&NewRecord {
-            timestamp: Timestamp::new(1_700_000_000_000),
-            key: None,
-            value: Some(value.as_ref()),
-            headers: &[],
-        });
+        builder.push(&NewRecord { timestamp: *START, key: None, value: Some(value.as_ref()), headers: &[] });
     }
     builder.build()
 }
