@@ -8,7 +8,7 @@ evaluation_interval: 1m
 tests:
   - name: a node that stays down fires, but a restart or another job's target does not
     interval: 1m
-    external_labels: {ottla_console: https://ottla.example}
+    external_labels: {runbook_console: https://ottla.example}
     input_series:
       - {series: 'up{job="ottla", instance="bad"}', values: 0+0x40}
       - {series: 'up{job="ottla", instance="ok"}', values: 1x38 0 0}

@@ -4,7 +4,7 @@
 # unread records are about to be deleted. To test a change, run `promtool test rules alerts.test.yml`.
 #
 # `runbook` is the command that prints an alert's runbook, and needs no node. `runbook_url` is the same page in the web
-# console whose address is in Prometheus's external label `ottla_console`.
+# console whose address is in Prometheus's external label `runbook_console`.
 groups:
   - name: ottla-problems
     rules:
@@ -15,7 +15,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is failing: {{ $labels.cause }}"
           runbook: ottla docs troubleshoot/problems#{{ $labels.cause }}
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
       - alert: OttlaClusterAtRisk
         expr: |
           max by (job, cause) (ottla_problems{area!~"groups|applications"}) > 0
@@ -25,7 +25,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} needs attention: {{ $labels.cause }}"
           runbook: ottla docs troubleshoot/problems#{{ $labels.cause }}
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
       - alert: OttlaApplicationProblem
         expr: |
           max by (job, cause) (ottla_problems{area="applications"}) > 0
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "An application of {{ $labels.job }} needs attention: {{ $labels.cause }}"
           runbook: ottla docs troubleshoot/problems#{{ $labels.cause }}
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
       - alert: OttlaGroupProblem
         # A group that keeps rebalancing alternates between kinds, which must not restart the wait.
         expr: max by (job, group) (max_over_time(ottla_group_problems[1m])) > 0
@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: "The group {{ $labels.group }} needs attention"
           runbook: ottla docs troubleshoot/problems#groups
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/problems#groups'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/problems#groups'
       - alert: OttlaRecordsExpiring
         # OttlaGroupProblem has fired earlier, while the problem was a warning, and names the groups.
         expr: max by (job, cause) (ottla_problems{kind="expiring_records", severity="degraded"}) > 0
@@ -53,7 +53,7 @@ groups:
         annotations:
           summary: "Retention is about to delete records of {{ $labels.job }} that a group has not read"
           runbook: ottla docs troubleshoot/problems#{{ $labels.cause }}
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/problems#{{ $labels.cause }}'
 
   # A node that cannot be scraped cannot report its problems.
   - name: ottla-scrapes
@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape any node of {{ $labels.job }}"
           runbook: ottla docs troubleshoot/alerts#ottlaclusterdown
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaclusterdown'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaclusterdown'
       - alert: OttlaNodeDown
         expr: up{job=~".*ottla.*"} == 0
         for: 2m
@@ -73,4 +73,4 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           runbook: ottla docs troubleshoot/alerts#ottlanodedown
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlanodedown'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlanodedown'

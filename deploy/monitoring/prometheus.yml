@@ -4,7 +4,7 @@ global:
   evaluation_interval: 15s
   external_labels:
     # The alerts link to their runbooks in this web console. With TLS, its address starts with https.
-    ottla_console: http://node-1:9080
+    runbook_console: http://node-1:9080
 
 rule_files:
   - alerts.yml

@@ -10,14 +10,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running, but not ready"
           runbook: ottla docs troubleshoot/alerts#ottlanodenotready
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlanodenotready'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlanodenotready'
       - alert: OttlaAlarmLogged
         expr: increase(ottla_alarms_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has logged an event that needs attention"
           runbook: ottla docs troubleshoot/alerts#ottlaalarmlogged
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaalarmlogged'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaalarmlogged'
 
   - name: ottla-quorum
     rules:
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} keeps electing controllers"
           runbook: ottla docs troubleshoot/alerts#ottlacontrollerflapping
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacontrollerflapping'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacontrollerflapping'
       - alert: OttlaMetadataBehind
         expr: ottla_metadata_lag_records > 1000
         for: 5m
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not applied {{ $value }} metadata records"
           runbook: ottla docs troubleshoot/alerts#ottlametadatabehind
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlametadatabehind'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlametadatabehind'
 
   - name: ottla-replication
     rules:
@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: "Replicas in {{ $labels.job }} keep leaving the ISR"
           runbook: ottla docs troubleshoot/alerts#ottlaisrflapping
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaisrflapping'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaisrflapping'
 
   - name: ottla-storage
     rules:
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
           runbook: ottla docs troubleshoot/alerts#ottladiskfillingup
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladiskfillingup'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladiskfillingup'
       - alert: OttlaUploadsBehind
         expr: max by (job, instance) (min_over_time(ottla_remote_upload_lag_segments[15m])) > 0
         for: 15m
@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not keep up with the uploads of tiered topics"
           runbook: ottla docs troubleshoot/alerts#ottlauploadsbehind
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlauploadsbehind'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlauploadsbehind'
 
   - name: ottla-requests
     rules:
@@ -76,7 +76,7 @@ groups:
         annotations:
           summary: "The p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook: ottla docs troubleshoot/alerts#ottlaproduceslow
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaproduceslow'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlaproduceslow'
       - alert: OttlaCoreSaturated
         expr: rate(ottla_core_lock_held_seconds_total[5m]) > 0.8
         for: 15m
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: "The core lock of {{ $labels.instance }} is held {{ $value | humanizePercentage }} of the time"
           runbook: ottla docs troubleshoot/alerts#ottlacoresaturated
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacoresaturated'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlacoresaturated'
       - alert: OttlaRequestMemoryExhausted
         expr: ottla_connections_waiting_for_memory > 0
         for: 5m
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: "Connections to {{ $labels.instance }} are waiting for request memory"
           runbook: ottla docs troubleshoot/alerts#ottlarequestmemoryexhausted
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlarequestmemoryexhausted'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlarequestmemoryexhausted'
       - alert: OttlaFileDescriptorsExhausted
         expr: rate(ottla_file_descriptor_waits_total[5m]) > 0
         for: 10m
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: "Disk operations on {{ $labels.instance }} are waiting for file descriptors"
           runbook: ottla docs troubleshoot/alerts#ottlafiledescriptorsexhausted
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlafiledescriptorsexhausted'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlafiledescriptorsexhausted'
 
   - name: ottla-consumers
     rules:
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           runbook: ottla docs troubleshoot/alerts#ottlagroupbehind
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupbehind'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupbehind'
       - alert: OttlaGroupsUnmonitored
         expr: ottla_groups_unmonitored > 0
         for: 15m
@@ -119,14 +119,14 @@ groups:
         annotations:
           summary: "Groups whose lag {{ $labels.instance }} does not monitor: {{ $value }}"
           runbook: ottla docs troubleshoot/alerts#ottlagroupsunmonitored
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupsunmonitored'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlagroupsunmonitored'
       - alert: OttlaDeliveryLimitReached
         expr: sum by (job, group) (increase(ottla_share_records_exhausted_total[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "The share group {{ $labels.group }} has given up on records after their last delivery"
           runbook: ottla docs troubleshoot/alerts#ottladeliverylimitreached
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladeliverylimitreached'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottladeliverylimitreached'
       - alert: OttlaTransactionStuck
         # The threshold is the default of transaction.max.timeout.ms.
         expr: ottla_transactions_open_max_age_seconds > 15 * 60
@@ -135,7 +135,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot complete a transaction"
           runbook: ottla docs troubleshoot/alerts#ottlatransactionstuck
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionstuck'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionstuck'
       - alert: OttlaTransactionHanging
         # The lag decreases whenever the oldest transaction ends, and `resets` counts those decreases.
         expr: ottla_last_stable_offset_lag_max_records > 0 and resets(ottla_last_stable_offset_lag_max_records[5m]) == 0
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: "A transaction blocks read_committed consumers on {{ $labels.instance }}"
           runbook: ottla docs troubleshoot/alerts#ottlatransactionhanging
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionhanging'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlatransactionhanging'
 
   - name: ottla-security
     rules:
@@ -154,4 +154,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot load new certificates or OAuth keys"
           runbook: ottla docs troubleshoot/alerts#ottlakeyreloadfailing
-          runbook_url: '{{ or $externalLabels.ottla_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlakeyreloadfailing'
+          runbook_url: '{{ or $externalLabels.runbook_console "http://localhost:9080" }}/docs/troubleshoot/alerts#ottlakeyreloadfailing'

@@ -51,7 +51,7 @@ fn every_alert_has_a_runbook_and_a_unit_test() {
     let links = values(&rules, "runbook: ottla docs ");
     assert_eq!(alerts.len(), links.len());
 
-    let console = r#"{{ or $externalLabels.ottla_console "http://localhost:9080" }}"#;
+    let console = r#"{{ or $externalLabels.runbook_console "http://localhost:9080" }}"#;
     let urls = Vec::from_iter(links.iter().map(|link| format!("'{console}/docs/{link}'")));
     assert_eq!(values(&rules, "runbook_url: "), urls);
 
