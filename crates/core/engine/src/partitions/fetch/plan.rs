@@ -79,10 +79,10 @@ impl Fetch {
             }
 
             let replica = view.replicas.get(found.log).expect("the lookup has found the replica");
-            let verification = match replica.verification(found.from, now) {
-                Verification::Shared { .. } if requester.uses_tls(view.config) => Verification::InMemory,
-                verification => verification,
-            };
+            let mut verification = replica.verification(found.from, now);
+            if matches!(verification, Verification::Shared { .. }) && requester.uses_tls(view.config) {
+                verification = Verification::InMemory;
+            }
 
             let read = requester.log_read(&slot.request, found, self.max_bytes, verification);
             if replica.is_remote(found.from) {

@@ -492,7 +492,7 @@ proptest! {
 fn precheck_accepts_only_the_buffer_of_an_uncompressed_batch() {
     let bytes = batch(Compression::None, 3);
     let prechecked = PrecheckedBatch::new(&bytes).unwrap();
-    assert!(prechecked.is_from(&bytes.clone()));
+    assert!(prechecked.is_from(&bytes.slice(..)));
     assert!(!prechecked.is_from(&bytes.slice(..HEADER_BYTES)));
     assert!(!prechecked.is_from(&Bytes::copy_from_slice(&bytes)));
     assert_eq!(prechecked.accept(&RULES), check(&bytes, &RULES).ok());
