@@ -48,7 +48,7 @@ impl LogHistory {
     }
 
     /// Records a truncation. If it failed for any reason other than a full disk, the log may end anywhere.
-    pub(super) fn truncated(&mut self, log: LogId, done: &Result<LogState, StorageError>, drops_fsyncs: bool) {
+    pub(super) fn truncated(&mut self, log: LogId, done: &Result<Box<LogState>, StorageError>, drops_fsyncs: bool) {
         if drops_fsyncs && let Ok(state) = done {
             let first = self.unsafe_truncations.entry(log).or_insert(state.log_end_offset);
             *first = state.log_end_offset.min(*first);

@@ -104,7 +104,7 @@ impl Machine {
             && state.log_start_offset < state.local_log_start_offset
             && (matches!(job, DiskJob::Restart(_)) || !self.log_history.damaged.contains_key(log))
         {
-            self.remote.opened.push((*log, state.clone()));
+            self.remote.opened.push((*log, LogState::clone(state)));
         }
     }
 
