@@ -127,7 +127,8 @@ def heading_in_browser(home: Home, url: str) -> str:
         "timeout", "120", CHROMIUM, *CHROMIUM_OPTIONS, *sandbox, "--virtual-time-budget=5000", "--dump-dom", url
     )
 
-    heading = re.search(r"<h1\b[^>]*>(.*?)</h1>", page, re.S)
+    shown = re.sub(r"<noscript>.*?</noscript>", "", page, flags=re.S)
+    heading = re.search(r"<h1\b[^>]*>(.*?)</h1>", shown, re.S)
     assert heading, page
     return re.sub(r"<[^>]+>", "", heading[1]).strip()
 
