@@ -45,6 +45,33 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await expect(rowOf(page, group)).toBeHidden();
 });
 
+test("a reset skips only the previewed records, and is previewed again if the group has moved", async ({
+  page,
+  cluster,
+}) => {
+  const dialog = page.getByRole("dialog");
+  const cells = rowOf(page, "busy-0", "Preview").getByRole("cell");
+  const seek = (offset: number) =>
+    cluster.ottla(`group seek skipper --create --offsets busy-0=${offset} --yes`.split(" "));
+  await cluster.ottla(["topic", "create", "busy", "-p", "1"]);
+  await cluster.ottla(["produce", "busy", "a", "b", "c", "d"]);
+  await seek(0);
+  await page.goto("groups/skipper");
+  await page.getByRole("button", { name: "Reset offsets" }).click();
+  await dialog.getByLabel("Reset to").selectOption("Latest");
+  await expect(cells).toHaveText(["busy-0", "0", "4", "0", "4"]);
+
+  await seek(1);
+  await dialog.getByLabel("Type skipper to confirm").fill("skipper");
+  await dialog.getByRole("button", { name: "Reset offsets" }).click();
+  await expect(dialog.getByRole("alert")).toContainText("out of date, because the offsets of group skipper");
+  await expect(cells).toHaveText(["busy-0", "1", "4", "0", "3"]);
+
+  await cluster.ottla(["produce", "busy", "e", "f"]);
+  await applyChange(page, "Reset offsets", "skipper");
+  await expect(page.getByText("The group is 2 records")).toBeVisible();
+});
+
 test("a reset cannot be undone in a re-created group, and Ottla's own group is marked", async ({ page, cluster }) => {
   const group = "recreated.ottla-redrive";
   const create = () => cluster.ottla(["group", "seek", group, "--create", "--offsets", "recreated-0=1", "--yes"]);
@@ -88,6 +115,9 @@ test("a share group lists its dead letters, and sends each back once", async ({ 
   await page.goto("groups/workers");
   await follow(page, "Dead letters");
   await expect(rowOf(page, "jobs-0@0")).toContainText("resize <b>");
+  await page.getByRole("button", { name: "Send dlq.jobs-" }).click();
+  await expect(page.getByRole("dialog")).toContainText(/resize <b>.*--letter dlq\.jobs-\d+@0/);
+  await page.getByRole("button", { name: "Cancel" }).click();
   await page.getByRole("button", { name: "Send back" }).click();
   await expect(page.getByRole("dialog")).toContainText("This sends 1 record back to jobs.");
   await applyChange(page, "Send", "workers");

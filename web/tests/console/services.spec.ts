@@ -48,9 +48,17 @@ test("schema versions are compared, and an incompatible change is explained", as
   await page.getByRole("button", { name: "Set compatibility" }).click();
   await page.getByLabel("Level", { exact: true }).selectOption("NONE");
   await applyChange(page, "Save");
+  await expect(page.getByText("The schema is not compatible.")).toBeHidden();
   await page.getByRole("button", { name: "Register" }).click();
   await applyChange(page, "Register");
   await expect(page.getByRole("combobox", { name: "Version" })).toHaveValue("3");
+
+  await follow(page, "Check compatibility");
+  await page.getByLabel("Proposed schema").fill(schema(total));
+  await page.getByRole("button", { name: "Register" }).click();
+  await expect(page.getByRole("dialog")).toContainText("is version 1 of the subject, so nothing is added");
+  await applyChange(page, "Register");
+  await expect(page.getByRole("combobox", { name: "Version" })).toHaveValue("1");
 });
 
 test("a standalone console shows a connector's error, restarts its task and pauses it", async ({ page, cluster }) => {

@@ -9,6 +9,8 @@ test("a topic is created, extended and deleted, each time with the equivalent co
   await dialog.getByLabel("Name").fill("payments.eu");
   await dialog.getByLabel("Partitions").fill("4");
   await expect(dialog).toContainText("ottla topic create payments.eu --partitions 4");
+  await dialog.getByLabel("Retention").fill("7");
+  await expect(dialog).toContainText("retention.ms=7 (7 ms)");
   expect(await cluster.ottla(["topic", "list"])).not.toContain("payments.eu");
   await applyChange(page, "Create");
 
@@ -62,6 +64,8 @@ test("a retention change is shown as a diff, with the records that it deletes", 
   const noRecords = page.getByText("No records found.");
   await expect(page.getByRole("cell", { name: "b", exact: true })).toBeVisible();
   await cluster.ottla(["config", "set", "--topic", "retained", "file.delete.delay.ms=0", "--yes"]);
+  await cluster.ottla(["topic", "trim", "retained", "--before", "1", "-p", "0", "--yes"]);
+  await expect(page.getByRole("cell", { name: "a", exact: true })).toBeHidden();
   await manage(page, "Delete records");
   await dialog.getByLabel("Records", { exact: true }).selectOption("All");
   await expect(dialog).toContainText("A backup keeps them");

@@ -33,9 +33,7 @@ impl Token {
     /// # Errors
     /// Fails if the operating system has no source of randomness.
     pub fn generate(is_required: bool) -> io::Result<Self> {
-        let mut bytes = [0; 16];
-        getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
-        Ok(Self { secret: format!("{:032x}", u128::from_ne_bytes(bytes)), is_required })
+        Ok(Self { secret: secret()?, is_required })
     }
 
     /// Returns the URL that lets its visitor in. The token is in the fragment, which browsers send to nobody.
@@ -48,6 +46,13 @@ impl Token {
         let mut presented = page_key(request).into_iter().chain(bearer_token(request));
         presented.any(|token| token.as_bytes().ct_eq(self.secret.as_bytes()).into())
     }
+}
+
+/// Returns a text that nobody can guess.
+pub(crate) fn secret() -> io::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
+    Ok(format!("{:032x}", u128::from_ne_bytes(bytes)))
 }
 
 /// Middleware that requires the token for the API. The page's files are the same for everyone, and need none.

@@ -7,6 +7,7 @@ use ottla_client::{Admin, TopicPartition};
 use ottla_planner::{Blocked, Disk, Goals, Obstacle, Pause};
 
 use crate::failure::{Error, Failure, Rejection};
+use crate::plan::{Approved, ChangePlan, Facts};
 use crate::reassign::{Assignments, BalancerMode, BalancerStatus, Layout, Plan, VoterReplacement};
 use crate::text::plural;
 use crate::units::format_bytes;
@@ -144,6 +145,30 @@ impl Recommendation {
             voters::add(admin, spare, None).await?;
         }
         voters::remove(admin, dead).await
+    }
+}
+
+impl ChangePlan for Recommendation {
+    type Client = Admin;
+    type Error = Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
+        self.plan.check_facts(admin, facts).await?;
+
+        // The planner's choice of moves depends on the sizes of the partitions, so only the need for them is a fact.
+        let current = Box::pin(Self::read(admin, admin)).await?;
+        facts.require(current.pause.is_none(), || "self-healing has paused".to_owned());
+        facts.require(current.voter == self.voter, || "the voters have changed".to_owned());
+        let needs_moves = self.plan.moves.is_empty() || !current.plan.moves.is_empty();
+        facts.require(needs_moves, || "the moves are no longer needed".to_owned());
+        Ok(())
+    }
+}
+
+impl Approved<Recommendation> {
+    /// Returns the moves.
+    pub fn moves(&self) -> Approved<Plan> {
+        Approved(self.plan.clone())
     }
 }
 

@@ -2,11 +2,11 @@
 //! offsets, planning reassignments and checking health.
 //!
 //! The command line and the web console use this crate. It has no terminal code. Results implement `Serialize`, and a
-//! value that could not be measured is `None`, never 0. An operation that changes the cluster has two steps. First, a
-//! pure function computes a plan that the user can review. Then the plan is executed.
+//! value that could not be measured is `None`, never 0. Every change has a [`plan`], which the user can review.
 //!
 //! # Modules
 //!
+//! - Changes: `plan` is the mechanism, and `changes` has the plans.
 //! - Reports: `topics`, `topic_usage`, `retention`, `groups`, `transactions`, `brokers`, `quorum`, `skew` and
 //!   `throughput`. `responsive` leaves silent brokers out of them.
 //! - Health: `health`, `group_health` and `problems` collect the facts that `ottla-health` judges. `diagnostics` and
@@ -15,8 +15,8 @@
 //! - Replicas and nodes: `reassign`, `healing`, `maintenance`, `removal`, `elections`, `log_dirs` and `voters`.
 //! - Settings: `configs`, `quotas`, `acls` and `access`. `contents` plans, applies and exports the file of `ottla
 //!   apply`.
-//! - Safeguards: `impact` says what a change deletes, `undo` whether that can be undone, and `migration` what blocks a
-//!   takeover.
+//! - Safeguards: `impact` says what a change deletes, `hold` what retention keeps for groups, `undo` whether a deletion
+//!   can be undone, and `migration` what blocks a takeover.
 //! - Typed values: `units`, `time` and `positions` parse and check them for the commands and the console.
 //! - REST clients: `registry` and `connect`, on top of `rest`.
 //!
@@ -30,6 +30,7 @@ pub mod activity;
 pub mod backup;
 mod broker_settings;
 pub mod brokers;
+pub mod changes;
 pub mod cleanup_policy;
 pub mod configs;
 pub mod connect;
@@ -42,6 +43,7 @@ pub mod group_health;
 pub mod groups;
 pub mod healing;
 pub mod health;
+pub mod hold;
 mod http;
 pub mod impact;
 pub mod lag;
@@ -50,6 +52,7 @@ pub mod maintenance;
 pub mod migration;
 pub mod offsets;
 pub mod partitioning;
+pub mod plan;
 pub mod positions;
 pub mod problems;
 pub mod profiles;
@@ -81,8 +84,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use bytes::Bytes;
 use ottla_client::admin::{Metadata, Results};
-use ottla_client::{Error, ErrorCode, NodeId, Result, Timestamp, TopicPartition};
+use ottla_client::{Error, ErrorCode, Header, NodeId, Result, Timestamp, TopicPartition};
 pub use ottla_text::{self as text, shell};
 
 /// How long a report waits for optional details, so that one failed broker does not stall the report.
@@ -149,6 +153,11 @@ fn accepting<K>(code: ErrorCode, mut results: Results<K, ()>) -> Results<K, ()> 
 
 fn ids(nodes: &[NodeId]) -> Vec<i32> {
     nodes.iter().map(|node| node.get()).collect()
+}
+
+fn payload_bytes(key: Option<&Bytes>, value: Option<&Bytes>, headers: &[Header]) -> usize {
+    let in_headers = headers.iter().flat_map(|header| [Some(&header.key), header.value.as_ref()]);
+    [key, value].into_iter().chain(in_headers).flatten().map(Bytes::len).sum()
 }
 
 /// Returns the sum, or `None` if a part is unknown.

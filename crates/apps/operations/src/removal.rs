@@ -14,6 +14,7 @@ use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::log_dirs::{ALL_LOG_DIRS, cordon};
+use crate::plan::{Approved, ChangePlan, Facts};
 use crate::reassign::{BalancerStatus, Layout, Move, Plan, PlanError, balancer_status, name_of};
 use crate::text::abbreviate;
 use crate::voters;
@@ -119,6 +120,34 @@ impl Removal {
             Err(error) if error.code() != Some(ErrorCode::BrokerIdNotRegistered) => Err(error.into()),
             Ok(()) | Err(_) => Ok(()),
         }
+    }
+}
+
+impl ChangePlan for Removal {
+    type Client = Admin;
+    type Error = Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
+        let broker = self.broker;
+        self.plan.check_facts(admin, facts).await?;
+
+        // This also repeats the checks that the removal loses no records and no majority.
+        let current = Box::pin(Self::read(admin, broker)).await?;
+        facts.require(current.is_some(), || format!("broker {broker} has been removed"));
+        let Some(current) = current else { return Ok(()) };
+
+        facts.require(current.is_empty() || !self.is_empty(), || format!("broker {broker} has got new replicas"));
+        facts.require(current.is_up == self.is_up, || format!("broker {broker} has started or stopped"));
+        let is_same_quorum = current.is_voter == self.is_voter && current.warnings == self.warnings;
+        facts.require(is_same_quorum, || "the voters have changed".to_owned());
+        Ok(())
+    }
+}
+
+impl Approved<Removal> {
+    /// Returns the moves that have yet to start.
+    pub fn moves(&self) -> Approved<Plan> {
+        Approved(self.plan.clone())
     }
 }
 

@@ -30,6 +30,9 @@ pub struct Transaction {
     pub timeout_ms: i32,
     /// How long the transaction has been open; `None` if it is not open.
     pub open_ms: Option<u64>,
+    /// When the open transaction began, which tells it from the producer's next one.
+    #[serde(skip)]
+    pub started_at: Option<ottla_client::Timestamp>,
     /// The partitions that still need a marker, by topic.
     pub partitions: BTreeMap<Arc<str>, Vec<i32>>,
 }
@@ -66,6 +69,7 @@ impl Transaction {
             producer_epoch: description.producer.epoch.get(),
             timeout_ms: description.timeout_ms,
             open_ms: start.map(age_ms),
+            started_at: start,
             state: description.state,
             partitions: crate::by_topic(description.partitions),
         }

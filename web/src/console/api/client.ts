@@ -23,6 +23,11 @@ export class ApiError extends Error {
     return this.status === 501;
   }
 
+  /** Whether a change was not applied, because its preview no longer holds. */
+  get isOutOfDate(): boolean {
+    return this.status === 412;
+  }
+
   /** Whether the same request may succeed later. */
   get isTransient(): boolean {
     return this.status === 0 || this.status === 429 || (this.status >= 500 && !this.isUnsupported);

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Body } from "../api/client";
 import type { AlteredConfigs, Config, ConfigChange } from "../api/schema";
+import { Warnings } from "../security/warnings";
 import { ImpactPreview } from "../topics/impact";
 import { ChangeDialog } from "../ui/change";
 import { Diff, type DiffLine } from "../ui/diff";
@@ -36,10 +37,11 @@ export function EditConfig({ resource, config }: { resource: ConfigResource; con
       risk={config.owner === "state" ? "An operation sets this config." : `A change can cost ${config.cost}.`}
       path="configs/alter"
       body={isReset || value !== (config.value ?? "") ? body : null}
-      preview={({ changes, impact }) => (
+      preview={({ changes, impact, warnings }) => (
         <>
           {!config.is_sensitive && <Diff lines={changes.flatMap(diffOf)} />}
           {impact && <ImpactPreview impact={impact} isAboutRecords={config.cost === "records"} />}
+          <Warnings warnings={warnings} />
         </>
       )}
       done={() => `Saved ${config.name}.`}

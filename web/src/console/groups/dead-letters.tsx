@@ -26,12 +26,14 @@ const STATUSES: Record<DeadLetterStatus, [Tone, string]> = {
   unreadable: ["bad", "Unreadable"],
 };
 
-const columns = (topic: string): Column<DeadLetterRow>[] => [
+type Redrive = Body<"/groups/redrive">;
+
+const columns = (redrive: Redrive & { topic: string }): Column<DeadLetterRow>[] => [
   {
     name: "Time",
     width: 210,
     cell: ({ partition, offset, timestamp_ms }) => (
-      <a class="link" href={recordLink(topic, partition, offset)}>
+      <a class="link" href={recordLink(redrive.topic, partition, offset)}>
         {dateTime(timestamp_ms)}
       </a>
     ),
@@ -47,6 +49,23 @@ const columns = (topic: string): Column<DeadLetterRow>[] => [
     cell: ({ status, is_handled }) => {
       const [tone, name] = is_handled ? (["idle", "Handled before"] as const) : STATUSES[status];
       return <Status tone={tone}>{name}</Status>;
+    },
+  },
+  {
+    name: "Actions",
+    width: 90,
+    isNumeric: true,
+    cell: ({ partition, offset }) => {
+      const letter = `${redrive.topic}-${partition}@${offset}`;
+      return (
+        <ChangeButton
+          appearance="small"
+          label={`Send ${letter}`}
+          dialog={<RedriveDialog body={{ ...redrive, letter }} />}
+        >
+          Send
+        </ChangeButton>
+      );
     },
   },
 ];
@@ -113,7 +132,7 @@ function OldestDeadLetters({ id }: { id: string }) {
           <Table
             name="Dead letters"
             rows={items}
-            columns={columns(topic)}
+            columns={columns({ group: id, topic, all })}
             rowKey={({ partition, offset }) => `${partition} ${offset}`}
             empty="No dead letters are waiting."
           />
@@ -132,19 +151,26 @@ function Source({ row: { source, status } }: { row: DeadLetterRow }) {
   return <Name name={`${topic}-${partition}@${offset}`} href={href} />;
 }
 
-function RedriveDialog({ body }: { body: Body<"/groups/redrive"> }) {
+function RedriveDialog({ body }: { body: Redrive }) {
   return (
     <ChangeDialog<RedriveResult>
-      title="Send the dead letters back"
+      title={body.letter ? "Send the dead letter back" : "Send the dead letters back"}
       action="Send"
       path="groups/redrive"
       body={body}
-      limits={({ dead_letters }) => ({ limit: dead_letters })}
       risk="Consumers process these records again, and they cannot be recalled."
-      preview={({ preview }) => (
+      preview={({ preview, oldest, dead_letters }) => (
         <>
-          <p>{preview?.summary.join(" ")}</p>
-          <Missing reasons={preview?.warnings ?? []} />
+          <p>{preview.summary.join(" ")}</p>
+          <ul aria-label="Dead letters to handle">
+            {oldest.map((row) => (
+              <li>
+                <Source row={row} /> {row.value_text}
+              </li>
+            ))}
+            {dead_letters > oldest.length && <li>and {integer(dead_letters - oldest.length)} more</li>}
+          </ul>
+          <Missing reasons={preview.warnings} />
         </>
       )}
       done={({ records }) => `Sent ${count(records, "record")} back.`}

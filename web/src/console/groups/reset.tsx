@@ -75,7 +75,7 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
   const [label, initial = ""] = INPUTS[kind] ?? [];
   const text = typed[kind] ?? initial;
   const setText = (text: string) => setTyped({ ...typed, [kind]: text });
-  // Resolve relative times against the server time at which the dialog opened, so that the reset matches its preview.
+  // Resolve relative times against the server time at which the dialog opened, so that the request stays the same.
   const to = target(kind, text, group.time_ms);
   const body: ResetOffsets | null = to && {
     group: group.id,

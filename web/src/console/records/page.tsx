@@ -1,5 +1,6 @@
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { sentence } from "../api/client";
+import type { RecordView, Topic } from "../api/schema";
 import { useSession } from "../api/session";
 import { queryParam } from "../router";
 import { ChangeButton } from "../ui/change";
@@ -14,14 +15,14 @@ import { ProduceDialog } from "./produce";
 import { ScanProgress } from "./progress";
 import { RecordDetails } from "./record";
 import { ResendDialog } from "./resend";
-import { useScan } from "./scan";
+import { useScan, type Scan } from "./scan";
 import { SearchForm, requestFromUrl } from "./search";
 import { SyntaxDialog } from "./syntax";
 import { ViewOptions } from "./view-options";
 import "./records.css";
 
-/** A topic's records or, if `path` is a partition and an offset, one of them. */
-export default function Records({ topic, path }: { topic: string; path: string[] }) {
+/** A topic's records or, if `path` is a partition and an offset, one of them. `current` is the polled topic. */
+export default function Records({ topic, path, current }: { topic: string; path: string[]; current?: Topic }) {
   const { records_restriction } = useSession();
   const [partition, offset] = path;
   if (records_restriction)
@@ -30,7 +31,7 @@ export default function Records({ topic, path }: { topic: string; path: string[]
         <p>{sentence(records_restriction)}</p>
       </Empty>
     );
-  if (partition === undefined) return <Browser topic={topic} />;
+  if (partition === undefined) return <Browser topic={topic} current={current} />;
   return offset && path.length === 2 ? (
     <RecordDetails topic={topic} partition={partition} offset={offset} />
   ) : (
@@ -38,9 +39,10 @@ export default function Records({ topic, path }: { topic: string; path: string[]
   );
 }
 
-function Browser({ topic }: { topic: string }) {
+function Browser({ topic, current }: { topic: string; current?: Topic }) {
   const request = requestFromUrl(topic);
   const scan = useScan(request);
+  useRenewal(scan, current);
   const isTail = request.mode === "tail";
   const [hasOptions, setOptions] = useState(["key_format", "value_format", "columns"].some(queryParam));
   const { filter, ignore_case, read_uncommitted } = request;
@@ -91,4 +93,18 @@ function Browser({ topic }: { topic: string }) {
       />
     </>
   );
+}
+
+/** Repeats the scan once it shows a record that no longer exists, whoever has deleted that record or its topic. */
+function useRenewal(scan: Scan, topic: Topic | undefined) {
+  const starts = new Map(topic?.partitions.map((it) => [it.partition, BigInt(it.log_start_offset ?? 0)]));
+  const isDeleted = ({ partition, offset }: RecordView) => BigInt(offset) < (starts.get(partition) ?? 0n);
+  const showsDeleted = scan.records.some(isDeleted);
+  const knownId = useRef(topic?.id);
+
+  useEffect(() => {
+    const isRecreated = Boolean(knownId.current && topic?.id) && knownId.current !== topic?.id;
+    knownId.current = topic?.id ?? knownId.current;
+    if (showsDeleted || isRecreated) scan.restart();
+  }, [showsDeleted, topic?.id]);
 }

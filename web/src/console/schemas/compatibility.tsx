@@ -10,19 +10,22 @@ import { ErrorMessage, Problem, Status } from "../ui/status";
 import { RegisterSchema } from "./dialogs";
 
 /** Checks an edited copy of the latest version against the subject, without registering it. */
-export function CompatibilityCheck({ name, versions }: Subject) {
+export function CompatibilityCheck(current: Subject) {
+  const { name, versions } = current;
   // Pin the version when the tab opens, so that a newly registered version does not replace the user's draft.
   const [version] = useState(String(versions.at(-1)));
   const latest = useApi<SchemaVersion>(url`schema?subject=${name}&version=${version}`, null);
-  return <Loaded resource={latest}>{(schema) => <Editor {...schema} />}</Loaded>;
+  return <Loaded resource={latest}>{(schema) => <Editor schema={schema} current={current} />}</Loaded>;
 }
 
-function Editor({ subject, format, references, text: original }: SchemaVersion) {
+function Editor({ schema, current }: { schema: SchemaVersion; current: Subject }) {
+  const { subject, format, references, text: original } = schema;
   const [text, setText] = useState(original);
-  const [checked, setChecked] = useState<{ text: string; outcome: Compatibility | ApiError } | null>(null);
+  const [checked, setChecked] = useState<{ inputs: string; outcome: Compatibility | ApiError } | null>(null);
   const body = { subject, format, references, text };
+  const inputs = JSON.stringify([text, current.compatibility, current.versions]);
   const check = async () => {
-    setChecked({ text, outcome: await request<Compatibility>("POST", "schema/check", body).catch(ApiError.from) });
+    setChecked({ inputs, outcome: await request<Compatibility>("POST", "schema/check", body).catch(ApiError.from) });
   };
   return (
     <div class="columns">
@@ -35,7 +38,7 @@ function Editor({ subject, format, references, text: original }: SchemaVersion) 
           </button>
           <ChangeButton dialog={<RegisterSchema draft={body} />}>Register</ChangeButton>
         </div>
-        {checked?.text === text && <Outcome outcome={checked.outcome} />}
+        {checked?.inputs === inputs && <Outcome outcome={checked.outcome} />}
       </div>
     </div>
   );

@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { list } from "../../text/format";
 import type { Body } from "../api/client";
-import type { Subject } from "../api/schema";
-import { navigate, url } from "../router";
+import type { Registration, Subject } from "../api/schema";
+import { navigate, url, withQuery } from "../router";
 import { ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
 
@@ -33,15 +33,19 @@ export function RegisterSchema({ draft }: { draft?: Candidate }) {
     onChange: (value: string) => setBody({ ...body, [name]: value }),
   });
   return (
-    <ChangeDialog<number | null>
+    <ChangeDialog<Registration>
       title="Register a schema"
       action="Register"
       path="schemas/register"
       isWide
       body={body.subject && body.text ? body : null}
-      preview={() => <p>The schema is valid, and compatible with the subject.</p>}
-      done={(id) => `The schema has id ${id}.`}
-      onApplied={() => navigate(url`schemas/${body.subject}`)}
+      preview={(registration) => <p>{describeRegistration(registration, body.subject)}</p>}
+      done={({ id, existing_version }) =>
+        `${existing_version ? `Nothing was added. Version ${existing_version}` : "The schema"} has id ${id}.`
+      }
+      onApplied={({ existing_version }) =>
+        navigate(withQuery(url`schemas/${body.subject}`, { version: existing_version }))
+      }
     >
       <div class="field-row">
         <TextField label="Subject" placeholder="TOPIC-value" {...field("subject")} />
@@ -50,6 +54,12 @@ export function RegisterSchema({ draft }: { draft?: Candidate }) {
       <TextField label="Schema" rows={10} {...field("text")} />
     </ChangeDialog>
   );
+}
+
+function describeRegistration({ is_new_subject, existing_version }: Registration, subject: string): string {
+  if (existing_version) return `This schema is version ${existing_version} of the subject, so nothing is added.`;
+  if (is_new_subject) return `The schema is valid, and creates the subject “${subject}”.`;
+  return "The schema is valid, and compatible with the subject.";
 }
 
 /** Sets the compatibility level that a subject's new versions must meet. */

@@ -3,6 +3,7 @@ import { count } from "../../text/format";
 import { Command } from "../../controls/command";
 import type { Body } from "../api/client";
 import type { CreatedTopic, TopicDeletion } from "../api/schema";
+import { inUnits } from "../configs/units";
 import { navigate, url } from "../router";
 import { ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
@@ -30,13 +31,7 @@ export function CreateTopic() {
       action="Create"
       path="topics/create"
       body={body.name ? body : null}
-      preview={({ partitions, replication_factor }) =>
-        partitions !== null && (
-          <p>
-            The topic will have {count(partitions, "partition")} and replication factor {replication_factor}.
-          </p>
-        )
-      }
+      preview={(topic) => <CreationPreview {...topic} />}
       done={() => `Created the topic ${body.name}.`}
     >
       <TextField label="Name" value={name} onChange={setName} />
@@ -77,6 +72,26 @@ export function CreateTopic() {
   );
 }
 
+function CreationPreview({ partitions, replication_factor, configs }: CreatedTopic) {
+  return (
+    <>
+      {partitions !== null && (
+        <p>
+          The topic will have {count(partitions, "partition")} and replication factor {replication_factor}.
+        </p>
+      )}
+      {Object.entries(configs).map(([name, value]) => (
+        <p>
+          <code>
+            {name}={value}
+          </code>{" "}
+          <b>{inUnits(name, value)}</b>
+        </p>
+      ))}
+    </>
+  );
+}
+
 /** Raises a topic's partition count from `current`. */
 export function AddPartitions({ name, current }: { name: string; current: number }) {
   const [total, setTotal] = useState(String(current + 1));
@@ -107,15 +122,15 @@ export function AddPartitions({ name, current }: { name: string; current: number
 /** Deletes a topic, and returns to the list. */
 export function DeleteTopic({ name }: { name: string }) {
   return (
-    <ChangeDialog<TopicDeletion | null>
+    <ChangeDialog<TopicDeletion>
       title="Delete the topic"
       action="Delete"
       path="topics/delete"
       body={{ name } satisfies Body<"/topics/delete">}
       done={() => `Deleted the topic ${name}.`}
-      doneLink={(deletion) => (deletion?.undo_command ? { text: "Undo", href: url`topics/${name}` } : undefined)}
+      doneLink={(deletion) => (deletion.undo_command ? { text: "Undo", href: url`topics/${name}` } : undefined)}
       onApplied={() => navigate("topics")}
-      preview={(deletion) => deletion && <DeletionPreview deletion={deletion} />}
+      preview={(deletion) => <DeletionPreview deletion={deletion} />}
       risk="Only a backup can restore a deleted topic."
     />
   );

@@ -1,4 +1,3 @@
-import { useState } from "preact/hooks";
 import type { Topic } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { TopicClients } from "../clients/topic-clients";
@@ -33,13 +32,11 @@ const Keys = lazy(() => import("../records/keys"));
 export function TopicPage({ name, tab, path }: { name: string; tab: string; path: string[] }) {
   const topic = useApi<Topic>(url`topic?name=${name}`);
   const { data, error } = topic;
-  // The records are not polled, so a trim has to start their scan again.
-  const [trims, setTrims] = useState(0);
   const actions = data && (
     <ChangeMenu
       dialogs={{
         "Add partitions": <AddPartitions name={name} current={data.partition_count} />,
-        "Delete records": <TrimTopic name={name} onTrimmed={() => setTrims((count) => count + 1)} />,
+        "Delete records": <TrimTopic name={name} />,
         "Delete topic": <DeleteTopic name={name} />,
       }}
     >
@@ -60,7 +57,7 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
         <>
           {data && <TopicSummary topic={data} />}
           <Tabs base={url`topics/${name}`} tabs={TABS} current={tab} />
-          {tab === "records" && <Records key={trims} topic={name} path={path} />}
+          {tab === "records" && <Records topic={name} path={path} current={data} />}
           {tab === "keys" && <Keys topic={name} />}
           {tab === "partitions" && <Loaded resource={topic}>{(data) => <Partitions topic={data} />}</Loaded>}
           {tab === "consumers" && <LagTable topic={name} />}

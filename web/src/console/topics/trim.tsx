@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Body } from "../api/client";
-import type { TrimPreview } from "../api/schema";
+import type { Impact } from "../api/schema";
 import { dateTime } from "../format";
 import { ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
@@ -18,11 +18,11 @@ type Kind = (typeof KINDS)[number][0];
 const HOUR_MS = 3_600_000;
 
 /** Deletes a topic's oldest records. */
-export function TrimTopic({ name, onTrimmed }: { name: string; onTrimmed(): void }) {
+export function TrimTopic({ name }: { name: string }) {
   const [kind, setKind] = useState<Kind>("age");
   const [amount, setAmount] = useState("");
   const [partition, setPartition] = useState("");
-  // An age counts from the moment at which the dialog opened, so that the change matches its preview.
+  // An age counts from the moment at which the dialog opened, so that the request stays the same.
   const [opened_ms] = useState(Date.now);
   const time_ms = opened_ms - Math.round(Number(amount) * HOUR_MS);
   const targets: Record<Kind, TrimRequest["before"]> = {
@@ -32,16 +32,14 @@ export function TrimTopic({ name, onTrimmed }: { name: string; onTrimmed(): void
   };
   const body: TrimRequest = { name, before: targets[kind], partition: partition ? Number(partition) : null };
   return (
-    <ChangeDialog<TrimPreview | null>
+    <ChangeDialog<Impact>
       title="Delete records"
       action="Delete records"
       path="topics/trim"
       body={kind === "all" || amount ? body : null}
-      preview={(impact) => impact && <ImpactPreview impact={impact} />}
-      limits={(preview) => ({ at_most: preview?.offsets })}
+      preview={(impact) => <ImpactPreview impact={impact} />}
       risk="The brokers erase the records for good. A backup keeps them until its restore points expire or are purged."
       done={() => `Trimmed the topic ${name}. Its size follows within a minute.`}
-      onApplied={onTrimmed}
     >
       <div class="field-row">
         <SelectField<Kind>

@@ -1,4 +1,5 @@
-// Every change to the cluster goes through `ChangeDialog`, which previews the change with a dry run first.
+// Every change to the cluster goes through `ChangeDialog`, which previews its plan with a dry run, and then confirms
+// exactly that plan.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -21,6 +22,8 @@ interface ChangeResponse<Result> {
   command: string;
   /** The name that the user must type, if the change is destructive. */
   confirm: string | null;
+  /** The id with which the previewed plan is confirmed. */
+  plan: string | null;
   /** The missing parts of the cluster. */
   warnings: string[];
   result: Result;
@@ -35,12 +38,10 @@ interface ChangeDialogProps<Result> {
   body: object | null;
   /** Shows the result of the dry run. */
   preview?(result: Result): ComponentChildren;
-  /** Returns additional fields of the request, which keep the change within what the dry run has shown. */
-  limits?(preview: Result): object;
   /** Returns the sentence that confirms the applied change. */
   done(result: Result): string;
-  /** Returns a link that follows that sentence, from the result of the dry run. */
-  doneLink?(preview: Result): ToastLink | undefined;
+  /** Returns a link that follows that sentence. */
+  doneLink?(result: Result): ToastLink | undefined;
   onApplied?(result: Result): void;
   /** Says why a confirmation is needed, if the rest of the dialog does not. */
   risk?: string;
@@ -61,21 +62,26 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const confirm = dryRun.response?.confirm ?? null;
   const isReady = dryRun.isCurrent && dryRun.response && (confirm === null || typed === confirm) && !isApplying;
   const isBusy = isApplying || (body !== null && !dryRun.isCurrent);
-  useEffect(() => setFailure(null), [dryRun.isCurrent]);
+  useEffect(() => setFailure(null), [JSON.stringify(body)]);
 
   const apply = async (event: Event) => {
     event.preventDefault();
     if (!isReady) return;
     setApplying(true);
+    setFailure(null);
     try {
-      const limited = { ...body, ...(dryRun.response && props.limits?.(dryRun.response.result)) };
-      const { result } = await request<ChangeResponse<Result>>("POST", withQuery(path, { confirm }), limited);
+      const target = withQuery(path, { confirm, plan: dryRun.response?.plan });
+      const { result } = await request<ChangeResponse<Result>>("POST", target, body);
       closeDialog();
-      toast(props.done(result), dryRun.response && props.doneLink?.(dryRun.response.result));
+      toast(props.done(result), props.doneLink?.(result));
       props.onApplied?.(result);
     } catch (thrown) {
-      const { message, isTransient } = ApiError.from(thrown);
-      setFailure(isTransient ? `${message} The change may have been applied. Check before you retry.` : message);
+      const error = ApiError.from(thrown);
+      setFailure(explain(error));
+
+      // A plan can be confirmed only once. The next one may differ, so it needs a confirmation of its own.
+      if (error.isOutOfDate) setTyped("");
+      dryRun.retry();
     }
     setApplying(false);
     refresh();
@@ -109,7 +115,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
             onChange={setTyped}
           />
         )}
-        {dryRun.error && (
+        {dryRun.error && dryRun.error.message !== failure && (
           <ErrorMessage>
             {dryRun.error.message}{" "}
             <button type="button" class="link" onClick={dryRun.retry}>
@@ -130,6 +136,11 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
       </form>
     </Dialog>
   );
+}
+
+function explain({ message, isOutOfDate, isTransient }: ApiError): string {
+  if (isOutOfDate) return `${message} Check the new preview.`;
+  return isTransient ? `${message} The change may have been applied. Check before you retry.` : message;
 }
 
 interface ChangeButtonProps {

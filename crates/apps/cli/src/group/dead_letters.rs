@@ -41,6 +41,9 @@ pub(super) enum Command {
     Redrive {
         #[command(flatten)]
         selection: SelectionArgs,
+        /// Send only this dead letter, from the column LETTER. While older ones wait, it is not marked as handled.
+        #[arg(long, value_name = "TOPIC-PARTITION@OFFSET")]
+        letter: Option<String>,
         #[command(flatten)]
         confirm: Confirm,
     },
@@ -88,7 +91,13 @@ pub(super) async fn run(command: Command, cx: &Context) -> Result<()> {
             let warnings = letters.warnings.iter().chain(&letters.omissions);
             cx.print(&report(&letters, usize::MAX).with_warnings(warnings).with_warnings(more))
         }
-        Command::Redrive { selection, confirm } => redrive(&read(selection, cx).await?, confirm, cx).await,
+        Command::Redrive { selection, letter, confirm } => {
+            let mut letters = read(selection, cx).await?;
+            if let Some(position) = letter {
+                letters.choose(&position)?;
+            }
+            redrive(&letters, confirm, cx).await
+        }
     }
 }
 

@@ -1,20 +1,20 @@
 //! ACLs, and the requests that they have recently denied.
 
-use std::slice;
-
 use ottla_access::Principal;
 use ottla_access::acl::{
     self, Acls, Action, Decision, HostPattern, Operation, PatternType, Permission, ResourceType, WILDCARD_PRINCIPAL,
 };
-use ottla_operations::access::{Caller, check_new_acl, review_acl_change};
+use ottla_operations::access::{Caller, check_new_acl};
+use ottla_operations::changes::AclEdit;
 use ottla_operations::diagnostics::{self, DeniedAction};
+use ottla_operations::plan::Approved;
 use ottla_operations::{Listing, acls};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::delegation::favours_other_hosts;
-use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+use super::{ApiError, Change, Code, Command, List, Needs as _, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("acls", "Lists the ACLs", list);
@@ -56,7 +56,7 @@ struct Denial {
 }
 
 /// What else a change of users or ACLs does, or fails to do.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 #[schemars(inline)]
 pub(super) struct Warnings {
     pub(super) warnings: Vec<String>,
@@ -108,10 +108,10 @@ fn blocking_acl(caller: &Caller, acls: &Acls, denied: &DeniedAction) -> Option<A
     (acl.permission == Permission::Deny).then(|| acl.into())
 }
 
-/// Rejects a change that the user could not undo, and returns the warnings about any other.
-async fn review(user: &User, added: &[acl::Acl], removed: &[acl::Acl]) -> Result<Warnings> {
+/// Rejects a change that the user could not undo, and plans any other.
+async fn review(user: &User, added: Vec<acl::Acl>, removed: Vec<acl::Acl>) -> Result<(AclEdit, Warnings)> {
     let caller = Box::pin(Caller::read(user.admin())).await?;
-    let warnings = review_acl_change(&caller, added, removed)?;
+    let edit = AclEdit::plan(&caller, added.clone(), removed)?;
 
     // The brokers see the address of the node, which therefore turns away a user whose own address matters.
     let excludes_user = |acl: &acl::Acl| {
@@ -123,7 +123,8 @@ async fn review(user: &User, added: &[acl::Acl], removed: &[acl::Acl]) -> Result
         return Err(ApiError::new(Code::Conflict, message).hint("sign in as a super user, or use `ottla acl add`"));
     }
 
-    Ok(Warnings { warnings })
+    let warnings = edit.warnings.clone();
+    Ok((edit, Warnings { warnings }))
 }
 
 /// An ACL on a type of resource that `ottla acl` can name.
@@ -166,6 +167,7 @@ impl ParsedAcl {
 struct CreateAcl(ParsedAcl);
 
 impl Change for CreateAcl {
+    type Plan = AclEdit;
     type Output = Warnings;
 
     fn examples() -> Vec<Value> {
@@ -180,16 +182,15 @@ impl Change for CreateAcl {
         "ALTER on the cluster".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Warnings> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let Self(ParsedAcl(acl)) = self;
-        check_new_acl(&acl)?;
-        let warnings = review(user, slice::from_ref(&acl), &[]).await?;
+        check_new_acl(acl)?;
+        review(user, vec![acl.clone()], Vec::new()).await
+    }
 
-        if mode == Mode::Apply {
-            user.admin().create_acls(&[acl]).await?;
-        }
-
-        Ok(warnings)
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }
 
@@ -197,6 +198,7 @@ impl Change for CreateAcl {
 struct DeleteAcl(ParsedAcl);
 
 impl Change for DeleteAcl {
+    type Plan = AclEdit;
     type Output = Warnings;
 
     fn examples() -> Vec<Value> {
@@ -216,14 +218,18 @@ impl Change for DeleteAcl {
         "ALTER on the cluster".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Warnings> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let Self(ParsedAcl(acl)) = self;
-        let warnings = review(user, &[], slice::from_ref(&acl)).await?;
+        let planned = review(user, Vec::new(), vec![acl.clone()]).await?;
 
-        let matched = match mode {
-            Mode::DryRun => user.admin().describe_acls(&acls::exactly(&acl)).await?,
-            Mode::Apply => user.admin().delete_acls(&[acls::exactly(&acl)]).await?,
-        };
-        if matched.is_empty() { Err(ApiError::new(Code::NotFound, "this ACL does not exist")) } else { Ok(warnings) }
+        if user.admin().describe_acls(&acls::exactly(acl)).await?.is_empty() {
+            return Err(ApiError::new(Code::NotFound, "this ACL does not exist"));
+        }
+        Ok(planned)
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }

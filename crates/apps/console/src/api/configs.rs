@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs::{self, ConfigChange, inherited_value, related_names, scope};
+use ottla_operations::changes::ConfigEdit;
+use ottla_operations::configs::{self, ConfigChange, inherited_value, read_entries, scope};
 use ottla_operations::impact::Impact;
+use ottla_operations::plan::Approved;
 use ottla_protocol::config::Cost;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, Result, Routes, User};
+use super::{ApiError, Change, Code, Command, List, Needs as _, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("configs", "Lists the configs of a topic or a broker", list);
@@ -125,11 +127,12 @@ struct AlterConfigs {
     changes: BTreeMap<String, Option<String>>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct AlteredConfigs {
     changes: Vec<ConfigChange>,
-    /// In a dry run, what the change costs. Null if it is harmless.
+    /// What the change costs. Null if it is harmless.
     impact: Option<Impact>,
+    warnings: Vec<String>,
 }
 
 impl AlterConfigs {
@@ -153,6 +156,7 @@ impl AlterConfigs {
 }
 
 impl Change for AlterConfigs {
+    type Plan = ConfigEdit;
     type Output = AlteredConfigs;
 
     fn examples() -> Vec<Value> {
@@ -183,34 +187,36 @@ impl Change for AlterConfigs {
         self.resource.permission("ALTER_CONFIGS")
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<AlteredConfigs> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         if self.changes.is_empty() {
             return Err(ApiError::invalid("name at least one config"));
         }
+
         let resource = self.resource.parse()?;
-        let names = Vec::from_iter(self.changes.keys().flat_map(|name| related_names(scope(&resource), name)));
         require_running(user, &resource).await?;
-        let entries =
-            user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
-        let entries = entries.unwrap_or_default();
+        let names = Vec::from_iter(self.changes.keys().cloned());
+        let entries = read_entries(user.admin(), &resource, &names).await?;
 
         let mut values = Vec::new();
-        for (name, value) in self.changes {
+        for (name, value) in &self.changes {
             // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would
             // silently have no effect.
-            if !entries.iter().any(|entry| entry.name == name) {
+            if !entries.iter().any(|entry| entry.name == *name) {
                 return Err(ApiError::invalid(format!("{resource} has no config {name}")));
             }
-            let value = value.map(|value| parse_value(&name, &value)).transpose()?;
-            values.push((name, value));
+            values.push((name.clone(), value.as_ref().map(|value| parse_value(name, value)).transpose()?));
         }
-        let changes = ConfigChange::plan(user.admin(), &resource, &entries, &values).await?;
 
-        if mode == Mode::Apply {
-            user.admin().alter_configs(&resource, &values).await?;
-            return Ok(AlteredConfigs { changes, impact: None });
-        }
-        user.admin().validate_configs(&resource, &values).await?;
-        Ok(AlteredConfigs { impact: Impact::of_configs(user.admin(), &resource, &changes).await?, changes })
+        let plan = Box::pin(ConfigEdit::plan(user.admin(), resource.clone(), &entries, values)).await?;
+        plan.validate(user.admin()).await?;
+
+        let impact = Box::pin(Impact::of_configs(user.admin(), &resource, &plan.changes)).await?;
+        let preview = AlteredConfigs { changes: plan.changes.clone(), impact, warnings: plan.warnings.clone() };
+        Ok((plan, preview))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }

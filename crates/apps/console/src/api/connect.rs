@@ -4,13 +4,15 @@
 //! console never reads a connector's config, which often contains passwords.
 
 use ottla_access::acl::Operation;
+use ottla_operations::changes::ConnectorAction;
 use ottla_operations::connect::{Action, Connector, Worker};
+use ottla_operations::plan::Approved;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::session::CALL_TIMEOUT;
-use super::{ApiError, Change, Code, Command, List, Mode, NoQuery, Result, Routes, User};
+use super::{ApiError, Change, Code, Command, List, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.get("connectors", "Lists the connectors and their tasks", list);
@@ -59,6 +61,7 @@ enum Verb {
 }
 
 impl Change for Control {
+    type Plan = ConnectorAction;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -83,9 +86,11 @@ impl Change for Control {
         "the permission of the Connect worker".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        user.require_on_cluster(Operation::Alter)?;
+    fn authorize(&self, user: &User) -> Result<()> {
+        user.require_on_cluster(Operation::Alter)
+    }
 
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let action = match (self.action, self.task) {
             (Verb::Restart, task) => Action::Restart(task),
             (Verb::Pause, None) => Action::Pause,
@@ -93,11 +98,11 @@ impl Change for Control {
             (Verb::Pause | Verb::Resume, Some(_)) => return Err(ApiError::invalid("a task can only be restarted")),
         };
 
-        let worker = worker(user)?;
-        if mode == Mode::Apply {
-            worker.control(&self.name, action, CALL_TIMEOUT).await?;
-        }
+        worker(user)?;
+        Ok((ConnectorAction { name: self.name.clone(), action }, ()))
+    }
 
-        Ok(())
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(worker(user)?, CALL_TIMEOUT).await?)
     }
 }

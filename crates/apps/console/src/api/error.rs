@@ -7,6 +7,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use ottla_client::{Error as ClientError, ErrorCode, ProduceError};
 use ottla_operations::failure::{self, Failure, Rejection};
+use ottla_operations::plan::OutOfDate;
 use ottla_operations::text::abbreviate;
 use ottla_operations::{registry, rest};
 use ottla_server::http::Json;
@@ -45,6 +46,8 @@ pub(super) enum Code {
     NotFound,
     Conflict,
     ConfirmationRequired,
+    /// The plan of a dry run no longer applies. Nothing was changed.
+    OutOfDate,
     /// A limit of the console is reached.
     Busy,
     /// The cluster lacks the feature, or it is not configured.
@@ -113,6 +116,7 @@ impl IntoResponse for ApiError {
             Code::NotFound => StatusCode::NOT_FOUND,
             Code::Conflict => StatusCode::CONFLICT,
             Code::ConfirmationRequired => StatusCode::PRECONDITION_REQUIRED,
+            Code::OutOfDate => StatusCode::PRECONDITION_FAILED,
             Code::Busy => StatusCode::TOO_MANY_REQUESTS,
             Code::Unsupported => StatusCode::NOT_IMPLEMENTED,
             Code::Failed => StatusCode::BAD_GATEWAY,
@@ -155,6 +159,12 @@ impl From<ClientError> for ApiError {
             other => other.code().map_or(Failure::Other, Failure::from).into(),
         };
         Self::new(code, error.to_string())
+    }
+}
+
+impl From<OutOfDate> for ApiError {
+    fn from(error: OutOfDate) -> Self {
+        Self::new(Code::OutOfDate, error.to_string())
     }
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 pub(super) struct Int64(#[schemars(with = "String")] pub(super) i64);
 
 /// A list that may be incomplete.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(inline)]
 pub(super) struct List<T> {
     pub(super) items: Vec<T>,

@@ -10,6 +10,7 @@ mod error;
 mod json;
 mod nodes;
 mod openapi;
+mod plans;
 mod policy;
 mod position;
 mod routes;
@@ -49,7 +50,7 @@ use ottla_server::FairSemaphore;
 
 pub(crate) use self::backend::Backend;
 pub use self::backend::{Clients, LoginFlags, Remote, Settings};
-use self::change::{Change, Mode};
+use self::change::Change;
 use self::error::{ApiError, Code, Needs, Result, all_succeeded};
 use self::json::{Int64, List, Named, NoQuery};
 pub use self::policy::AnonymousAccess;
@@ -67,6 +68,7 @@ pub(crate) struct Api {
     posts: FairSemaphore,
     /// One permit per large body that is being read.
     large_bodies: FairSemaphore,
+    plans: Arc<plans::Plans>,
     groups: Arc<groups::GroupMonitor>,
     scans: records::ScanPool,
     sample: sample::Traffic,
@@ -77,6 +79,7 @@ impl Api {
     pub(crate) fn new(backend: Backend, settings: Settings) -> Arc<Self> {
         Arc::new(Self {
             groups: groups::GroupMonitor::start(backend.node()),
+            plans: plans::Plans::start(),
             scans: records::ScanPool::default(),
             sample: sample::Traffic::default(),
             runtime: runtime::HandlerRuntime::default(),

@@ -1,14 +1,16 @@
 //! Maintenance, the removal of brokers, and self-healing.
 
+use ottla_operations::changes::MaintenanceSwitch;
 use ottla_operations::healing::Recommendation;
 use ottla_operations::maintenance::Maintenance;
-use ottla_operations::reassign::{BalancerMode, Move, Plan, throttle};
+use ottla_operations::plan::Approved;
+use ottla_operations::reassign::{BalancerMode, Move, Plan};
 use ottla_operations::removal::Removal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ApiError, Change, Code, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
+use super::{ApiError, Change, Code, Command, NoQuery, Result, Routes, User, all_succeeded};
 
 /// The number of moves that a response lists.
 const MAX_LISTED_MOVES: usize = 1000;
@@ -22,7 +24,7 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 /// What self-healing would do now.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct HealingPlan {
     mode: BalancerMode,
     /// Why nothing may move now.
@@ -57,6 +59,7 @@ async fn describe_healing(user: User, _: NoQuery) -> Result<HealingPlan> {
 struct Heal {}
 
 impl Change for Heal {
+    type Plan = Recommendation;
     type Output = HealingPlan;
 
     fn examples() -> Vec<Value> {
@@ -75,18 +78,20 @@ impl Change for Heal {
         "ALTER on the cluster, and ALTER_CONFIGS on the cluster and the topics".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<HealingPlan> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let recommendation = Recommendation::read(user.admin(), user.admin()).await?;
         if let Some(pause) = &recommendation.pause {
             return Err(ApiError::new(Code::Conflict, format!("the cluster cannot be healed now: {pause}")));
         }
 
-        if mode == Mode::Apply {
-            recommendation.replace_voter(user.admin()).await?;
-            start(user, &recommendation.plan, true).await?;
-        }
+        let preview = HealingPlan::from(&recommendation);
+        Ok((recommendation, preview))
+    }
 
-        Ok(HealingPlan::from(&recommendation))
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.replace_voter(user.admin()).await?;
+        start(user, plan.moves(), true).await?;
+        Ok(preview)
     }
 }
 
@@ -109,6 +114,7 @@ struct SetMaintenance {
 }
 
 impl Change for SetMaintenance {
+    type Plan = MaintenanceSwitch;
     type Output = Maintenance;
 
     fn examples() -> Vec<Value> {
@@ -124,16 +130,17 @@ impl Change for SetMaintenance {
         "ALTER_CONFIGS on the cluster".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Maintenance> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let state = Maintenance::read(user.admin(), self.broker).await?;
         if self.is_active {
             state.check_start()?;
         }
+        Ok((MaintenanceSwitch { state: state.clone(), is_active: self.is_active }, state))
+    }
 
-        if mode == Mode::Apply {
-            state.set(user.admin(), self.is_active).await?;
-        }
-        Ok(state)
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }
 
@@ -145,7 +152,7 @@ struct RemoveBroker {
 }
 
 /// The next step of a removal.
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct RemovalStep {
     /// The number of moves that this step starts.
     move_count: usize,
@@ -159,6 +166,7 @@ struct RemovalStep {
 }
 
 impl Change for RemoveBroker {
+    type Plan = Removal;
     type Output = RemovalStep;
 
     fn examples() -> Vec<Value> {
@@ -177,34 +185,37 @@ impl Change for RemoveBroker {
         "ALTER on the cluster, and ALTER_CONFIGS on the cluster and the topics".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<RemovalStep> {
-        let admin = user.admin();
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let missing = || ApiError::new(Code::NotFound, format!("broker {} is not in the cluster", self.broker));
-        let removal = Removal::read(admin, self.broker.parse().map_err(|_| missing())?).await?.ok_or_else(missing)?;
-        if mode == Mode::Apply {
-            removal.begin(admin).await?;
-            if removal.is_empty() {
-                removal.finish(admin).await?;
-            } else {
-                start(user, &removal.plan, removal.balancer.is_some()).await?;
-            }
-        }
+        let broker = self.broker.parse().map_err(|_| missing())?;
+        let removal = Removal::read(user.admin(), broker).await?.ok_or_else(missing)?;
 
-        Ok(RemovalStep {
+        let step = RemovalStep {
             move_count: removal.plan.moves.len(),
             copy_bytes: removal.plan.copy_bytes(),
             running_moves: removal.running.len(),
             is_voter: removal.is_voter,
             is_final: removal.is_empty(),
-            warnings: removal.warnings,
-        })
+            warnings: removal.warnings.clone(),
+        };
+        Ok((removal, step))
+    }
+
+    async fn apply(self, user: &User, removal: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        removal.begin(user.admin()).await?;
+        if removal.is_empty() {
+            removal.finish(user.admin()).await?;
+        } else {
+            start(user, removal.moves(), removal.balancer.is_some()).await?;
+        }
+        Ok(preview)
     }
 }
 
-async fn start(user: &User, plan: &Plan, has_balancer: bool) -> Result<()> {
-    let results = plan.start(user.admin()).await;
+async fn start(user: &User, plan: Approved<Plan>, has_balancer: bool) -> Result<()> {
+    let results = plan.apply(user.admin()).await;
     if has_balancer {
-        throttle::delegate(user.admin(), &plan.accepted(&results)).await?;
+        plan.delegate(user.admin(), &results).await?;
     }
     all_succeeded(results)
 }

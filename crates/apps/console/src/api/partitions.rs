@@ -2,13 +2,15 @@
 
 use ottla_access::acl::Operation;
 use ottla_client::admin::Election;
+use ottla_operations::changes::Elections;
 use ottla_operations::elections::{self, LeaderChange};
-use ottla_operations::reassign::{BrokerLoad, Layout};
+use ottla_operations::plan::Approved;
+use ottla_operations::reassign::{BrokerLoad, Layout, Plan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ApiError, Change, Code, Command, List, Mode, Result, Routes, User, all_succeeded};
+use super::{ApiError, Change, Code, Command, List, Result, Routes, User, all_succeeded};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.change::<ElectLeaders>("partitions/elect", "Hands leadership back to the preferred replicas");
@@ -20,6 +22,7 @@ pub(super) fn routes(routes: &mut Routes) {
 struct ElectLeaders {}
 
 impl Change for ElectLeaders {
+    type Plan = Elections;
     type Output = List<LeaderChange>;
 
     fn examples() -> Vec<Value> {
@@ -34,16 +37,20 @@ impl Change for ElectLeaders {
         "ALTER on the cluster".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<List<LeaderChange>> {
-        // A user who sees no topics has an empty plan, which no broker would get to deny.
-        user.require_on_cluster(Operation::Alter)?;
+    /// A user who sees no topics has an empty plan, which no broker would get to deny.
+    fn authorize(&self, user: &User) -> Result<()> {
+        user.require_on_cluster(Operation::Alter)
+    }
 
-        let plan = elections::plan(&user.admin().metadata_with_hidden_topics().await?, Election::Preferred, |_| true);
-        if mode == Mode::Apply {
-            let partitions = plan.items.iter().map(LeaderChange::topic_partition).collect();
-            all_succeeded(elections::run(user.admin(), Election::Preferred, partitions).await)?;
-        }
-        Ok(plan.into())
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let election = Election::Preferred;
+        let listing = elections::plan(&user.admin().metadata_with_hidden_topics().await?, election, |_| true);
+        Ok((Elections { election, changes: listing.items.clone() }, listing.into()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        all_succeeded(plan.apply(user.admin()).await)?;
+        Ok(preview)
     }
 }
 
@@ -51,7 +58,7 @@ impl Change for ElectLeaders {
 #[serde(deny_unknown_fields)]
 struct Balance {}
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct BalancePlan {
     /// The number of partitions whose replicas or preferred leader change.
     move_count: usize,
@@ -62,6 +69,7 @@ struct BalancePlan {
 }
 
 impl Change for Balance {
+    type Plan = Plan;
     type Output = BalancePlan;
 
     fn examples() -> Vec<Value> {
@@ -81,21 +89,28 @@ impl Change for Balance {
         "ALTER on the cluster".to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<BalancePlan> {
-        user.require_on_cluster(Operation::Alter)?;
+    fn authorize(&self, user: &User) -> Result<()> {
+        user.require_on_cluster(Operation::Alter)
+    }
 
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let layout = Layout::read(user.admin(), user.admin(), None).await?;
         // Planning takes long on a large cluster, and would delay the requests of all users.
         let plan = tokio::task::spawn_blocking(move || layout.plan_balance()).await;
         let plan = plan.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))?;
         let plan = plan.map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
-        if mode == Mode::Apply {
-            all_succeeded(plan.start(user.admin()).await)?;
-        }
 
-        let move_count = plan.moves.len();
-        let new_replicas = plan.new_replicas();
-        let copy_bytes = plan.copy_bytes();
-        Ok(BalancePlan { move_count, new_replicas, copy_bytes, brokers: plan.brokers })
+        let preview = BalancePlan {
+            move_count: plan.moves.len(),
+            new_replicas: plan.new_replicas(),
+            copy_bytes: plan.copy_bytes(),
+            brokers: plan.brokers.clone(),
+        };
+        Ok((plan, preview))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        all_succeeded(plan.apply(user.admin()).await)?;
+        Ok(preview)
     }
 }

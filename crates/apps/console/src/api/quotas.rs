@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use ottla_access::quota::{QuotaEntity, QuotaKey};
+use ottla_operations::changes::QuotaEdit;
+use ottla_operations::plan::Approved;
 use ottla_operations::quotas::{flag, parse_key, parse_limit};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+use super::{ApiError, Change, Code, Command, List, Needs as _, NoQuery, Result, Routes, User};
 
 const PERMISSION: &str = "ALTER_CONFIGS on the cluster";
 
@@ -59,20 +61,18 @@ impl Entity {
         ottla_operations::quotas::command(&format!("quota {verb}"), &self.parse().unwrap_or_default())
     }
 
-    /// Sets or removes one quota, and returns its previous value.
-    async fn change(&self, user: &User, mode: Mode, key: QuotaKey, value: Option<f64>) -> Result<Option<f64>> {
-        let quotas = user.admin().describe_quotas().await?;
-        let entity = quotas.as_stored(self.parse()?);
-        let previous = quotas.get(&entity, key.name());
+    /// Plans to set or remove one quota, and also returns its previous value.
+    async fn plan(&self, user: &User, key: QuotaKey, value: Option<f64>) -> Result<(QuotaEdit, Option<f64>)> {
+        let before = user.admin().describe_quotas().await?;
+        let entity = before.as_stored(self.parse()?);
+        let previous = before.get(&entity, key.name());
         if value.is_none() && previous.is_none() {
             return Err(ApiError::new(Code::NotFound, format!("{entity} has no such quota")));
         }
 
-        match mode {
-            Mode::DryRun => user.admin().validate_quotas(&entity, &[(key, value)]).await?,
-            Mode::Apply => user.admin().alter_quotas(&entity, &[(key, value)]).await?,
-        }
-        Ok(previous)
+        let values = vec![(key, value)];
+        user.admin().validate_quotas(&entity, &values).await?;
+        Ok((QuotaEdit::new(entity, values, &before), previous))
     }
 }
 
@@ -90,13 +90,14 @@ struct SetQuota {
     value: String,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct QuotaChange {
     old_value: Option<f64>,
     new_value: f64,
 }
 
 impl Change for SetQuota {
+    type Plan = QuotaEdit;
     type Output = QuotaChange;
 
     fn examples() -> Vec<Value> {
@@ -114,10 +115,15 @@ impl Change for SetQuota {
         PERMISSION.to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<QuotaChange> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let (key, new_value) = parse_limit(&self.key, &self.value).map_err(ApiError::invalid)?;
-        let old_value = self.entity.change(user, mode, key, Some(new_value)).await?;
-        Ok(QuotaChange { old_value, new_value })
+        let (plan, old_value) = self.entity.plan(user, key, Some(new_value)).await?;
+        Ok((plan, QuotaChange { old_value, new_value }))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }
 
@@ -129,6 +135,7 @@ struct DeleteQuota {
 }
 
 impl Change for DeleteQuota {
+    type Plan = QuotaEdit;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -143,8 +150,13 @@ impl Change for DeleteQuota {
         PERMISSION.to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let key = parse_key(&self.key).map_err(ApiError::invalid)?;
-        self.entity.change(user, mode, key, None).await.map(drop)
+        let (plan, _) = self.entity.plan(user, key, None).await?;
+        Ok((plan, ()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(user.admin()).await?)
     }
 }

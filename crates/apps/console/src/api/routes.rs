@@ -116,7 +116,8 @@ impl Routes {
     /// Adds the endpoint of a change.
     pub(super) fn change<C: Change>(&mut self, path: &'static str, summary: &'static str) {
         let handler: Handler = Arc::new(|user, query, body| {
-            Ok(Box::pin(to_json(change::execute::<C>(user, parse_query(query)?, parse_body(body)?))))
+            let execution = change::execute::<C>(user, parse_query(query)?, parse_body(body)?, body.to_vec());
+            Ok(Box::pin(to_json(execution)))
         });
         self.0.push((Operation::new::<Options, Outcome<C::Output>>(path, summary, JSON).with_change::<C>(), handler));
     }

@@ -3,14 +3,16 @@
 //! The clients run in the console's process, with the identity of the user who has started them. Their topic and groups
 //! have fixed names, so that they can still be found and removed after this process has restarted.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::TopicDescription;
-use ottla_client::{Admin, AdminBuilder, ErrorCode};
+use ottla_client::{Admin, AdminBuilder};
 use ottla_health::own::SAMPLE_PREFIX;
+use ottla_operations::changes::{SampleRemoval, TopicCreation};
 use ottla_operations::groups;
+use ottla_operations::plan::Approved;
 use ottla_operations::sample::{self, Client, Workload};
 use ottla_protocol::ids::TopicId;
 use parking_lot::Mutex;
@@ -20,7 +22,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::{ApiError, Change, Command, Mode, NoQuery, Result, Routes, User, all_succeeded};
+use super::{ApiError, Change, Command, NoQuery, Result, Routes, User, all_succeeded};
 
 /// Traffic that has been forgotten stops after this long. Its topic and groups stay until someone removes them.
 const MAX_DURATION: Duration = Duration::from_secs(3600);
@@ -31,11 +33,6 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A producer that has stopped keeps retrying its last record for this long if the topic has been deleted. It must
 /// outlast a failover.
 const DELIVERY_TIMEOUT_MS: &str = "20000";
-
-/// How long the removal waits for the groups to become empty. A group that its members have left while it was forming
-/// stays active until that rebalance times out.
-const EMPTY_GROUP_TIMEOUT: Duration = Duration::from_secs(15);
-const EMPTY_GROUP_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("sample", "Describes the sample traffic", status);
@@ -168,7 +165,8 @@ async fn supervise(
 async fn clean_up(builder: AdminBuilder) -> Result<()> {
     let admin = builder.connect().await?;
     if find_topic(&admin).await?.is_none() {
-        Box::pin(delete_groups(&admin)).await?;
+        let removal = Approved::without_review(SampleRemoval { topic: None });
+        all_succeeded(Box::pin(removal.apply(&admin)).await?)?;
     }
     Ok(())
 }
@@ -236,34 +234,22 @@ async fn require_only_sample_members(admin: &Admin) -> Result<()> {
     Ok(())
 }
 
-/// Deletes the groups of a sample whose clients are stopping. A consumer cannot leave while it is joining, without a
-/// login, or after its process has ended, so this removes the sample's remaining members.
-async fn delete_groups(admin: &Admin) -> Result<()> {
-    let deadline = Instant::now() + EMPTY_GROUP_TIMEOUT;
-    loop {
-        for (id, group) in groups::describe_each(admin, sample::groups(SAMPLE_PREFIX)).await? {
-            // The deletion reports whatever remains.
-            let Ok(group) = group else { continue };
-            for member in group.members.iter().filter(|member| member.client_id.starts_with(SAMPLE_PREFIX)) {
-                let _ = admin.remove_group_member(&id, &group, &member.id).await;
-            }
-        }
-
-        let deleted = groups::delete(admin, sample::groups(SAMPLE_PREFIX)).await;
-        let mut errors = deleted.values().filter_map(|result| result.as_ref().err());
-        let has_members = errors.any(|error| error.code() == Some(ErrorCode::NonEmptyGroup));
-        if !has_members || Instant::now() >= deadline {
-            return all_succeeded(deleted);
-        }
-        tokio::time::sleep(EMPTY_GROUP_INTERVAL).await;
-    }
-}
-
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct StartSample {}
 
+fn workload(user: &User) -> Workload {
+    let clients = &user.session.clients;
+    Workload {
+        prefix: SAMPLE_PREFIX,
+        producer: clients.producer.clone().set("delivery.timeout.ms", DELIVERY_TIMEOUT_MS),
+        consumer: clients.consumer.clone(),
+        schema: None,
+    }
+}
+
 impl Change for StartSample {
+    type Plan = TopicCreation;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -279,27 +265,22 @@ impl Change for StartSample {
         format!("CREATE on topic {}", sample::topic(SAMPLE_PREFIX))
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        require_start(user)?;
+    fn authorize(&self, user: &User) -> Result<()> {
+        require_start(user)
+    }
 
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let brokers = user.admin().describe_cluster().await?.brokers.len();
+        let mut plan = TopicCreation::new(workload(user).new_topic(brokers));
+        plan.preview(user.admin()).await?;
+        Ok((plan, ()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
         let traffic = &user.api.sample;
         let _changing = traffic.changing.lock().await;
-        let clients = &user.session.clients;
-        let workload = Workload {
-            prefix: SAMPLE_PREFIX,
-            producer: clients.producer.clone().set("delivery.timeout.ms", DELIVERY_TIMEOUT_MS),
-            consumer: clients.consumer.clone(),
-            schema: None,
-        };
-
-        let topic = workload.new_topic(user.admin().describe_cluster().await?.brokers.len());
-        if mode == Mode::DryRun {
-            user.admin().validate_topic(topic).await?;
-            return Ok(());
-        }
-
-        let created = user.admin().create_topic(topic).await?;
-        *traffic.run.lock() = Some(Run::start(workload, created.id, user));
+        let created = plan.apply(user.admin()).await?;
+        *traffic.run.lock() = Some(Run::start(workload(user), created.id, user));
         Ok(())
     }
 }
@@ -309,6 +290,7 @@ impl Change for StartSample {
 struct StopSample {}
 
 impl Change for StopSample {
+    type Plan = SampleRemoval;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -327,29 +309,25 @@ impl Change for StopSample {
         format!("DELETE on the topics and groups that start with {SAMPLE_PREFIX}")
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        require_removal(user)?;
-        if mode == Mode::DryRun {
-            return Ok(());
-        }
+    fn authorize(&self, user: &User) -> Result<()> {
+        require_removal(user)
+    }
 
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        Ok((SampleRemoval { topic: find_topic(user.admin()).await? }, ()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
         let traffic = &user.api.sample;
         let _changing = traffic.changing.lock().await;
-        let admin = user.admin();
-        require_only_sample_members(admin).await?;
+        require_only_sample_members(user.admin()).await?;
 
         let run = traffic.run.lock().take();
         if let Some(run) = run {
             run.stop().await;
         }
 
-        // The topic goes first, because that stops the clients if another console runs them.
-        match admin.delete_topic(&sample::topic(SAMPLE_PREFIX)).await {
-            Err(error) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => return Err(error.into()),
-            Ok(()) | Err(_) => {}
-        }
-
-        delete_groups(admin).await?;
+        all_succeeded(Box::pin(plan.apply(user.admin())).await?)?;
         user.api.groups.invalidate(user).await;
         Ok(())
     }

@@ -1,12 +1,14 @@
 //! Changes to the subjects of the schema registry.
 
-use ottla_operations::registry::{Deletion, LEVELS, Normalize, SubjectVersion, Version};
+use ottla_operations::changes::{NewVersion, SettingsEdit, SubjectState};
+use ottla_operations::plan::Approved;
+use ottla_operations::registry::{Deletion, LEVELS, Normalize, Registry, SubjectVersion, Version, if_found};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::schemas::{Candidate, check};
-use super::{ApiError, Change, Code, Command, Mode, Result, Routes, User};
+use super::schemas::Candidate;
+use super::{ApiError, Change, Code, Command, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.change::<Candidate>("schemas/register", "Adds a schema to a subject");
@@ -25,9 +27,19 @@ fn with_registry(command: Command, user: &User) -> String {
     command.options("--registry", url).render(&clients.flags)
 }
 
-impl Change for Candidate {
+#[derive(Clone, Default, Serialize, JsonSchema)]
+pub(super) struct Registration {
     /// The id of the schema. Null in a dry run.
-    type Output = Option<i32>;
+    id: Option<i32>,
+    /// Whether the subject has had no versions.
+    is_new_subject: bool,
+    /// The version that has the schema already, so that nothing is added.
+    existing_version: Option<i32>,
+}
+
+impl Change for Candidate {
+    type Plan = NewVersion;
+    type Output = Registration;
 
     fn examples() -> Vec<Value> {
         let references = json!([{ "name": "Order", "subject": "orders-value", "version": 1 }]);
@@ -51,20 +63,47 @@ impl Change for Candidate {
         format!("permission to write subject {}", self.subject)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Option<i32>> {
-        if self.subject.is_empty() {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let (subject, schema) = self.parse()?;
+        if subject.is_empty() {
             return Err(ApiError::invalid("the subject is empty"));
         }
-        if mode == Mode::Apply {
-            let (subject, schema) = self.parse()?;
-            return Ok(Some(user.registry()?.register(&subject, &schema, Normalize::AsConfigured).await?));
-        }
 
-        let verdict = check(user.clone(), self).await?;
-        let reasons = verdict.incompatibilities.into_iter().map(|it| it.description);
-        let error = reasons.fold(ApiError::new(Code::Conflict, "the schema is not compatible"), ApiError::hint);
-        if verdict.is_compatible { Ok(None) } else { Err(error) }
+        let registry = &mut user.registry()?;
+        let previewed = SubjectState::read(registry, &subject).await?;
+        let plan = NewVersion { subject, schema, normalize: Normalize::AsConfigured, previewed };
+        let preview = Box::pin(check(registry, &plan)).await?;
+        Ok((plan, preview))
     }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        Ok(Registration { id: Some(plan.apply(&mut user.registry()?).await?), ..preview })
+    }
+}
+
+/// Finds out what a registration would do, unless the user may not read the subject.
+async fn check(registry: &mut Registry, plan: &NewVersion) -> Result<Registration> {
+    let NewVersion { subject, schema, normalize, previewed } = plan;
+    let Some(state) = previewed else { return Ok(Registration::default()) };
+
+    let is_new_subject = state.versions.is_empty();
+    if is_new_subject && subject.trim() != subject {
+        let error = ApiError::invalid(format!("the subject \"{subject}\" starts or ends with a space"));
+        return Err(error.hint("remove the space, because it would make this a different subject"));
+    }
+
+    if let Some(entry) = if_found(registry.look_up(subject, schema, *normalize).await)? {
+        return Ok(Registration { existing_version: entry.version, ..Registration::default() });
+    }
+
+    let verdict =
+        registry.check(&SubjectVersion { subject: subject.clone(), version: None }, schema, *normalize).await?;
+    if verdict.is_compatible {
+        return Ok(Registration { is_new_subject, ..Registration::default() });
+    }
+
+    let reasons = verdict.incompatibilities.into_iter().map(|it| it.description);
+    Err(reasons.fold(ApiError::new(Code::Conflict, "the schema is not compatible"), ApiError::hint))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -76,6 +115,7 @@ struct DeleteSchemas {
 }
 
 impl Change for DeleteSchemas {
+    type Plan = Deletion;
     /// The deleted versions.
     type Output = Vec<i32>;
 
@@ -100,14 +140,16 @@ impl Change for DeleteSchemas {
         format!("permission to delete subject {}", self.subject)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Vec<i32>> {
-        let name = SubjectVersion { subject: self.subject, version: self.version.map(Version::Number) };
-        let registry = &mut user.registry()?;
-        let deletion = Deletion::plan(registry, name, false).await?;
-        if mode == Mode::Apply {
-            deletion.execute(registry).await?;
-        }
-        Ok(deletion.versions)
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let name = SubjectVersion { subject: self.subject.clone(), version: self.version.map(Version::Number) };
+        let deletion = Deletion::plan(&mut user.registry()?, name, false).await?;
+        let versions = deletion.versions.clone();
+        Ok((deletion, versions))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(&mut user.registry()?).await?;
+        Ok(preview)
     }
 }
 
@@ -120,6 +162,7 @@ struct SetCompatibility {
 }
 
 impl Change for SetCompatibility {
+    type Plan = SettingsEdit;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -138,15 +181,22 @@ impl Change for SetCompatibility {
         format!("permission to configure subject {}", self.subject)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         // An empty subject would address the global level.
         if self.subject.is_empty() || !LEVELS.contains(&&*self.level.to_lowercase()) {
             return Err(ApiError::invalid(format!("expected a subject, and one of the levels {}", LEVELS.join(", "))));
         }
 
-        if mode == Mode::Apply {
-            user.registry()?.set_compatibility(Some(&self.subject), &self.level).await?;
-        }
-        Ok(())
+        let edit = SettingsEdit {
+            previewed: SubjectState::read(&mut user.registry()?, &self.subject).await?,
+            subject: Some(self.subject.clone()),
+            level: Some(self.level.clone()),
+            ..SettingsEdit::default()
+        };
+        Ok((edit, ()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(&mut user.registry()?).await?)
     }
 }

@@ -1,8 +1,7 @@
 //! The subjects of the schema registry.
 
 use ottla_operations::registry::{
-    ChangeTag, Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, diff_lines, escape, if_found,
-    pretty,
+    ChangeTag, Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, diff_lines, pretty,
 };
 use ottla_schema::Format;
 use schemars::JsonSchema;
@@ -89,16 +88,10 @@ async fn subjects(user: User, _: NoQuery) -> Result<List<String>> {
 }
 
 async fn subject(user: User, Named { name }: Named) -> Result<Subject> {
-    #[derive(Deserialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Config {
-        compatibility_level: Option<String>,
-    }
-
     let mut registry = user.registry()?;
     let versions = registry.versions(&name).await?;
-    let config = if_found(registry.get::<Config>(&format!("/config/{}?defaultToGlobal=true", escape(&name))).await)?;
-    Ok(Subject { name, versions, compatibility: config.and_then(|it| it.compatibility_level) })
+    let compatibility = registry.compatibility(&name).await?;
+    Ok(Subject { name, versions, compatibility })
 }
 
 async fn schema(user: User, VersionQuery { subject, version }: VersionQuery) -> Result<SchemaVersion> {
@@ -136,16 +129,16 @@ fn all_lines(old: &str, new: &str) -> Vec<DiffLine> {
     lines.collect()
 }
 
-pub(super) async fn check(user: User, candidate: Candidate) -> Result<Verdict> {
+async fn check(user: User, candidate: Candidate) -> Result<Verdict> {
     let (subject, schema) = candidate.parse()?;
     Ok(user.registry()?.check(&SubjectVersion { subject, version: None }, &schema, Normalize::AsConfigured).await?)
 }
 
 impl Candidate {
     /// Returns the subject and the schema.
-    pub(super) fn parse(self) -> Result<(String, Definition)> {
+    pub(super) fn parse(&self) -> Result<(String, Definition)> {
         let Self { subject, format, text, references } = self;
-        let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
-        Ok((subject, Definition { format, text, references }))
+        let format = Format::from_name(format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
+        Ok((subject.clone(), Definition { format, text: text.clone(), references: references.clone() }))
     }
 }

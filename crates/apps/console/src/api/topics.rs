@@ -9,7 +9,9 @@ use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, TopicPartition};
 use ottla_health::Problem;
 use ottla_operations::Listing;
+use ottla_operations::changes::{self, PartitionAddition, TopicCreation};
 use ottla_operations::impact::Impact;
+use ottla_operations::plan::Approved;
 use ottla_operations::retention::{self, Retention};
 use ottla_operations::skew::Skew;
 use ottla_operations::topic_usage::{self, LastWrites};
@@ -20,7 +22,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::configs::parse_value;
-use super::{ApiError, Change, Code, Command, Int64, List, Mode, Named, Needs as _, NoQuery, Result, Routes, User};
+use super::{
+    ApiError, Change, Code, Command, Int64, List, Named, Needs as _, NoQuery, Result, Routes, User, all_succeeded,
+};
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("topics", "Lists the topics", list);
@@ -211,13 +215,16 @@ struct CreateTopic {
     configs: BTreeMap<String, String>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct CreatedTopic {
     partitions: Option<i32>,
     replication_factor: Option<i16>,
+    /// The configs of the request, in milliseconds and bytes.
+    configs: BTreeMap<String, String>,
 }
 
 impl Change for CreateTopic {
+    type Plan = TopicCreation;
     type Output = CreatedTopic;
 
     fn examples() -> Vec<Value> {
@@ -236,12 +243,12 @@ impl Change for CreateTopic {
         format!("CREATE on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<CreatedTopic> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         if self.partitions.is_some_and(|it| it < 1) || self.replication_factor.is_some_and(|it| it < 1) {
             return Err(ApiError::invalid("a topic needs at least one partition and one replica"));
         }
 
-        let mut topic = NewTopic::new(self.name);
+        let mut topic = NewTopic::new(&self.name);
         if let Some(partitions) = self.partitions {
             topic = topic.partitions(partitions);
         }
@@ -249,18 +256,23 @@ impl Change for CreateTopic {
             topic = topic.replication_factor(replication_factor);
         }
 
+        let mut configs = BTreeMap::new();
         for (key, value) in &self.configs {
-            topic = topic.config(key, parse_value(key, value)?);
+            let value = parse_value(key, value)?;
+            topic = topic.config(key, &value);
+            configs.insert(key.clone(), value);
         }
 
-        let created = match mode {
-            Mode::DryRun => user.admin().validate_topic(topic).await?,
-            Mode::Apply => user.admin().create_topic(topic).await?,
-        };
-        Ok(CreatedTopic {
-            partitions: created.partitions.or(self.partitions),
-            replication_factor: created.replication_factor.or(self.replication_factor),
-        })
+        let mut plan = TopicCreation::new(topic);
+        let created = plan.preview(user.admin()).await?;
+        let partitions = created.partitions.or(self.partitions);
+        let replication_factor = created.replication_factor.or(self.replication_factor);
+        Ok((plan, CreatedTopic { partitions, replication_factor, configs }))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }
 
@@ -270,7 +282,7 @@ struct DeleteTopic {
     name: String,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct TopicDeletion {
     #[serde(flatten)]
     impact: Impact,
@@ -279,8 +291,8 @@ struct TopicDeletion {
 }
 
 impl Change for DeleteTopic {
-    /// Null unless this is a dry run.
-    type Output = Option<TopicDeletion>;
+    type Plan = changes::TopicDeletion;
+    type Output = TopicDeletion;
 
     fn examples() -> Vec<Value> {
         vec![json!({ "name": "orders" }), json!({ "name": "-old" })]
@@ -298,18 +310,19 @@ impl Change for DeleteTopic {
         format!("DELETE on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Option<TopicDeletion>> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let topic = find_external(user, &self.name).await?;
-        if mode == Mode::Apply {
-            user.admin().delete_topic(&self.name).await?;
-            return Ok(None);
-        }
-
         let (impact, undo) = join(Impact::of_deletion(user.admin(), &[&self.name]), Undo::read(user.admin())).await;
+
         let id = if undo == Undo::Impossible { None } else { topic.id };
         let flags = &user.session.clients.restore_flags;
         let undo_command = id.map(|id| undo_command(&self.name, &id.to_string()).render(flags));
-        Ok(Some(TopicDeletion { impact: impact?, undo_command }))
+        Ok((changes::TopicDeletion { topics: vec![topic], undo }, TopicDeletion { impact: impact?, undo_command }))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        all_succeeded(plan.apply(user.admin(), |_| {}).await)?;
+        Ok(preview)
     }
 }
 
@@ -321,13 +334,14 @@ struct AddPartitions {
     total: i32,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 struct PartitionCounts {
     before: i32,
     after: i32,
 }
 
 impl Change for AddPartitions {
+    type Plan = PartitionAddition;
     type Output = PartitionCounts;
 
     fn examples() -> Vec<Value> {
@@ -347,15 +361,17 @@ impl Change for AddPartitions {
         format!("ALTER on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<PartitionCounts> {
-        let before = find_external(user, &self.name).await?.partitions.len().try_into().unwrap_or(i32::MAX);
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let topic = find_external(user, &self.name).await?;
+        let before = topic.partitions.len().try_into().unwrap_or(i32::MAX);
         if self.total <= before {
             return Err(ApiError::invalid(format!("the total must exceed {before}; partitions cannot be removed")));
         }
+        Ok((PartitionAddition { topic, total: self.total }, PartitionCounts { before, after: self.total }))
+    }
 
-        if mode == Mode::Apply {
-            user.admin().create_partitions(&self.name, self.total).await?;
-        }
-        Ok(PartitionCounts { before, after: self.total })
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }

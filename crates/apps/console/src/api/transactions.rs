@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use futures_util::future::try_join;
 use ottla_client::TopicPartition;
+use ottla_operations::changes::{HangingAbort, TransactionAbort};
+use ottla_operations::plan::Approved;
 use ottla_operations::{abort, transactions};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Change, Command, Int64, Mode, NoQuery, Result, Routes, User};
+use super::{Change, Command, Int64, NoQuery, Result, Routes, User};
 
 #[derive(Serialize, JsonSchema)]
 struct Transactions {
@@ -95,6 +97,7 @@ struct Abort {
 }
 
 impl Change for Abort {
+    type Plan = TransactionAbort;
     /// The partitions of the transaction, by topic.
     type Output = BTreeMap<Arc<str>, Vec<i32>>;
 
@@ -114,14 +117,17 @@ impl Change for Abort {
         format!("WRITE on transactional id {}", self.transactional_id)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
-        let transaction = transactions::describe(user.admin(), self.transactional_id).await?;
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let transaction = transactions::describe(user.admin(), self.transactional_id.clone()).await?;
         abort::require_ongoing(&transaction)?;
 
-        if mode == Mode::Apply {
-            user.admin().fence_producer(&transaction.transactional_id).await?;
-        }
-        Ok(transaction.partitions)
+        let partitions = transaction.partitions.clone();
+        Ok((TransactionAbort(transaction), partitions))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        plan.apply(user.admin()).await?;
+        Ok(preview)
     }
 }
 
@@ -137,6 +143,7 @@ struct AbortHanging {
 }
 
 impl Change for AbortHanging {
+    type Plan = HangingAbort;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -159,17 +166,16 @@ impl Change for AbortHanging {
         format!("READ on topic {} and ALTER on the cluster", self.topic)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        let partition = TopicPartition::new(self.topic, self.partition);
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let partition = TopicPartition::new(&*self.topic, self.partition);
         let transaction = abort::find_hanging(user.admin(), &partition, self.first_offset.0).await?;
         if !self.force {
             abort::require_idle(&transaction)?;
         }
+        Ok((HangingAbort(transaction), ()))
+    }
 
-        if mode == Mode::Apply {
-            abort::abort_hanging(user.admin(), &transaction).await?;
-        }
-
-        Ok(())
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(user.admin()).await?)
     }
 }

@@ -1,15 +1,18 @@
 //! The SCRAM users in the cluster's metadata (KIP-554). The equivalent commands prompt for the password.
 
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
+use ottla_client::admin;
 use ottla_operations::access::{
     AdminFiles, Caller, check_new_user, check_user_deletion, logs_in_with_password_of, password_from_line,
 };
+use ottla_operations::changes::{PasswordChange, UserDeletion};
+use ottla_operations::plan::Approved;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::acls::Warnings;
-use super::{ApiError, Backend, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
+use super::{ApiError, Backend, Change, Code, Command, List, Needs as _, NoQuery, Result, Routes, User};
 
 const PERMISSION: &str = "ALTER on the cluster";
 
@@ -37,10 +40,9 @@ async fn list(user: User, _: NoQuery) -> Result<List<ScramUser>> {
     Ok(users.collect())
 }
 
-/// Returns the mechanisms and iteration counts of an existing user.
-async fn find(user: &User, name: &str) -> Result<Vec<(ScramMechanism, u32)>> {
+async fn find(user: &User, name: &str) -> Result<admin::ScramUser> {
     let found = user.admin().describe_users(&[]).await?.into_iter().find(|it| it.name == name);
-    Ok(found.ok_or_else(|| ApiError::new(Code::NotFound, format!("user \"{name}\" does not exist")))?.credentials)
+    found.ok_or_else(|| ApiError::new(Code::NotFound, format!("user \"{name}\" does not exist")))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -55,13 +57,9 @@ impl Credentials {
         vec![json!({ "name": "alice", "password": "correct horse" })]
     }
 
-    async fn store(&self, user: &User, mode: Mode, mechanisms: &[ScramMechanism], iterations: u32) -> Result<()> {
+    fn check_password(&self) -> Result<()> {
         if password_from_line(&self.password)? != self.password {
             return Err(ApiError::invalid("the password ends with a line break"));
-        }
-
-        if mode == Mode::Apply {
-            user.admin().set_password(&self.name, mechanisms, &self.password, iterations).await?;
         }
         Ok(())
     }
@@ -71,6 +69,7 @@ impl Credentials {
 struct CreateUser(Credentials);
 
 impl Change for CreateUser {
+    type Plan = PasswordChange;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -85,13 +84,21 @@ impl Change for CreateUser {
         PERMISSION.to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        if user.admin().describe_users(&[]).await?.iter().any(|it| it.name == self.0.name) {
-            return Err(ApiError::new(Code::Conflict, format!("user \"{}\" already exists", self.0.name)));
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let name = &self.0.name;
+        if user.admin().describe_users(&[]).await?.iter().any(|it| it.name == *name) {
+            return Err(ApiError::new(Code::Conflict, format!("user \"{name}\" already exists")));
         }
 
-        check_new_user(&self.0.name)?;
-        self.0.store(user, mode, ScramMechanism::ALL, *ITERATIONS.start()).await
+        check_new_user(name)?;
+        self.0.check_password()?;
+
+        let user = admin::ScramUser { name: name.clone(), credentials: Vec::new() };
+        Ok((PasswordChange { user, mechanisms: ScramMechanism::ALL.to_vec(), iterations: *ITERATIONS.start() }, ()))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(user.admin(), &self.0.password).await?)
     }
 }
 
@@ -99,6 +106,7 @@ impl Change for CreateUser {
 struct SetPassword(Credentials);
 
 impl Change for SetPassword {
+    type Plan = PasswordChange;
     type Output = Warnings;
 
     fn examples() -> Vec<Value> {
@@ -117,23 +125,34 @@ impl Change for SetPassword {
         PERMISSION.to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Warnings> {
-        let Credentials { name, password } = &self.0;
-        let (mechanisms, iterations): (Vec<_>, Vec<_>) = find(user, name).await?.into_iter().unzip();
-        let files = AdminFiles::find(user.admin(), name, truststore(user)).await;
-        self.0.store(user, mode, &mechanisms, iterations.into_iter().fold(*ITERATIONS.start(), u32::max)).await?;
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let name = &self.0.name;
+        let existing = find(user, name).await?;
+        self.0.check_password()?;
 
-        let mut warnings = match (files, mode) {
-            (Some(files), Mode::DryRun) => vec![files.describe()],
-            (Some(files), Mode::Apply) => files.update(password),
-            (None, _) => Vec::new(),
-        };
-        if logs_in_with_password_of(user.admin(), name) {
-            let step = if user.node().is_some() { "sign in again" } else { "restart `ottla console`" };
-            warnings.push(format!("this is your own password, so you have to {step} with the new one"));
-        }
+        let files = AdminFiles::find(user.admin(), name, truststore(user)).await;
+        let warnings = files.map(|files| files.describe()).into_iter().chain(warn_if_own(user, name)).collect();
+
+        let mechanisms = existing.credentials.iter().map(|(mechanism, _)| *mechanism).collect();
+        let iterations = existing.credentials.iter().map(|(_, count)| *count).fold(*ITERATIONS.start(), u32::max);
+        Ok((PasswordChange { user: existing, mechanisms, iterations }, Warnings { warnings }))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, _: Self::Output) -> Result<Self::Output> {
+        let Credentials { name, password } = &self.0;
+        let files = AdminFiles::find(user.admin(), name, truststore(user)).await;
+        plan.apply(user.admin(), password).await?;
+
+        let mut warnings = files.map(|files| files.update(password)).unwrap_or_default();
+        warnings.extend(warn_if_own(user, name));
         Ok(Warnings { warnings })
     }
+}
+
+fn warn_if_own(user: &User, name: &str) -> Option<String> {
+    let step = if user.node().is_some() { "sign in again" } else { "restart `ottla console`" };
+    logs_in_with_password_of(user.admin(), name)
+        .then(|| format!("this is your own password, so you have to {step} with the new one"))
 }
 
 /// Returns the file with the authority that the console trusts.
@@ -154,6 +173,7 @@ struct DeleteUser {
 }
 
 impl Change for DeleteUser {
+    type Plan = UserDeletion;
     type Output = ();
 
     fn examples() -> Vec<Value> {
@@ -172,16 +192,14 @@ impl Change for DeleteUser {
         PERMISSION.to_owned()
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
-        let credentials = find(user, &self.name).await?;
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
+        let existing = find(user, &self.name).await?;
         let caller = Box::pin(Caller::read(user.admin())).await?;
         check_user_deletion(user.admin(), &caller, &self.name)?;
+        Ok((UserDeletion(existing), ()))
+    }
 
-        if mode == Mode::Apply {
-            for (mechanism, _) in credentials {
-                user.admin().delete_credential(&self.name, mechanism).await?;
-            }
-        }
-        Ok(())
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, (): Self::Output) -> Result<Self::Output> {
+        Ok(plan.apply(user.admin()).await?)
     }
 }

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::admin::GroupType;
+use ottla_client::admin::{GroupType, TopicDescription};
 use ottla_client::{Admin, ErrorCode, IsolationLevel};
 use ottla_protocol::extension::share::progress_group;
+use ottla_protocol::ids::TopicId;
 
 use super::group::{Group, Ownership};
-use super::letter::{DeadLetter, Writer};
+use super::letter::{DeadLetter, Status, Writer};
 use super::resolve::Resolver;
 use crate::failure::{Error, Failure, Rejection};
 use crate::groups;
@@ -48,12 +49,16 @@ pub struct DeadLetters {
     pub items: Vec<DeadLetter>,
     /// Whether a limit has ended the read before the last dead letter.
     pub has_more: bool,
-    /// Why records are [unreadable](super::Status::Unreadable).
+    /// Why records are [unreadable](Status::Unreadable).
     pub warnings: BTreeSet<String>,
     /// Which records of the topic the read has left out, and why. These do not prevent a redrive.
     pub omissions: Vec<String>,
     pub(super) writer: Writer,
     pub(super) all: bool,
+    /// `None` if the topic does not exist yet, and before Kafka 2.8.
+    pub(super) topic_id: Option<TopicId>,
+    /// Whether the only item has been [chosen](Self::choose) ahead of others, which the progress cannot record.
+    pub(super) is_out_of_order: bool,
     /// The progress of earlier redrives, by partition.
     pub(super) handled: BTreeMap<i32, i64>,
     /// The offset at which the read ended, by partition.
@@ -77,21 +82,24 @@ impl DeadLetters {
             omissions: Vec::new(),
             writer: group.writer,
             all,
+            topic_id: None,
+            is_out_of_order: false,
             handled: read_progress(admin, &group.id, &group.topic).await?,
             ends: BTreeMap::new(),
         };
 
-        let start_of = |index| if all { None } else { letters.handled.get(&index).copied() };
-        let scan = Box::pin(start_scan(admin, &group.topic, start_of)).await?;
-        let mut scan = match scan {
-            Some(scan) => scan,
+        let described = match describe_topic(admin, &group.topic).await? {
+            Some(described) => described,
             None if group.is_topic_created_on_demand => return Ok(letters),
             None => {
                 let message = format!("the dead-letter topic \"{}\" does not exist", letters.topic);
                 return Err(Rejection::new(Failure::NotFound, message).code(ErrorCode::UnknownTopicOrPartition).into());
             }
         };
+        letters.topic_id = described.id;
 
+        let start_of = |index| if all { None } else { letters.handled.get(&index).copied() };
+        let mut scan = Box::pin(start_scan(admin, &described, start_of)).await?;
         let next = Box::pin(letters.collect(admin, &group, &mut scan, limit)).await?;
         for coverage in scan.coverage() {
             letters.end_partition(coverage)?;
@@ -100,6 +108,38 @@ impl DeadLetters {
         letters.has_more = next.is_some();
         letters.ends.extend(next.map(|it| (it.partition, it.offset)));
         Ok(letters)
+    }
+
+    /// Keeps only the dead letter at a [position](Self::position).
+    ///
+    /// # Errors
+    /// Fails if it is not among the items.
+    pub fn choose(&mut self, position: &str) -> Result<(), Error> {
+        let Some(index) = self.items.iter().position(|letter| self.position(letter) == position) else {
+            let rejection = Rejection::new(Failure::NotFound, format!("the dead letter {position} is not waiting"));
+            return Err(rejection
+                .hint("list the dead letters again, or include those that were handled before")
+                .into());
+        };
+
+        let chosen = self.items[index].clone();
+        let is_ahead =
+            self.items[..index].iter().any(|letter| letter.partition == chosen.partition && !letter.is_handled);
+        self.is_out_of_order = is_ahead || chosen.is_handled;
+        self.ends = BTreeMap::from([(chosen.partition, chosen.offset.saturating_add(1))]);
+        self.has_more = false;
+
+        if chosen.status != Status::Unreadable {
+            self.warnings.clear();
+        }
+        self.items = vec![chosen];
+        Ok(())
+    }
+
+    /// Returns the size of the keys, values and headers of the records.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        self.items.iter().map(|it| crate::payload_bytes(it.key.as_ref(), it.value.as_ref(), &it.headers)).sum()
     }
 
     /// Adds the group's dead letters up to the limits. Returns the first one beyond those.
@@ -184,16 +224,22 @@ pub(super) fn progress_error(id: &str, error: &ottla_client::Error) -> Error {
 }
 
 /// Returns `None` if the topic does not exist.
-async fn start_scan(admin: &Admin, topic: &str, start: impl Fn(i32) -> Option<i64>) -> Result<Option<Scan>, Error> {
-    let partitions = match admin.describe_topic(topic).await {
-        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => return Ok(None),
-        described => described?.partitions,
-    };
+pub(super) async fn describe_topic(admin: &Admin, topic: &str) -> Result<Option<TopicDescription>, Error> {
+    match admin.describe_topic(topic).await {
+        Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Ok(None),
+        described => Ok(Some(described?)),
+    }
+}
 
+async fn start_scan(
+    admin: &Admin,
+    topic: &TopicDescription,
+    start: impl Fn(i32) -> Option<i64>,
+) -> Result<Scan, Error> {
     let range = |index| (index, start(index).map_or(0, |start| start.saturating_sub(DUPLICATE_OFFSETS))..i64::MAX);
     let query = Query {
-        topic: topic.to_owned(),
-        origin: Origin::Ranges(partitions.iter().map(|it| range(it.id.get())).collect()),
+        topic: topic.name.to_string(),
+        origin: Origin::Ranges(topic.partitions.iter().map(|it| range(it.id.get())).collect()),
         order: Order::OldestFirst,
         isolation: IsolationLevel::ReadCommitted,
         filter: Filter::default(),
@@ -201,5 +247,5 @@ async fn start_scan(admin: &Admin, topic: &str, start: impl Fn(i32) -> Option<i6
         until_ms: None,
         versions: Versions::All,
     };
-    Ok(Some(Scan::start(admin.clone(), Decoder::without_registry(), query).await?))
+    Ok(Scan::start(admin.clone(), Decoder::without_registry(), query).await?)
 }

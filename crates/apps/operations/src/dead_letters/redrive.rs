@@ -9,8 +9,9 @@ use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 use ottla_protocol::extension::share::progress_group;
 
 use super::letter::{DeadLetter, Writer};
-use super::read::{DeadLetters, progress_error, read_progress};
+use super::read::{DeadLetters, describe_topic, progress_error, read_progress};
 use crate::failure::{Error, Failure, Rejection};
+use crate::plan::{Approved, ChangePlan, Facts};
 use crate::text::plural;
 use crate::{DETAIL_TIMEOUT, now_ms};
 
@@ -31,6 +32,33 @@ pub struct Redriven {
     pub sent: usize,
     /// The number of dead letters that were skipped.
     pub skipped: usize,
+}
+
+impl ChangePlan for DeadLetters {
+    type Client = Admin;
+    type Error = Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
+        let topic = &self.topic;
+        let topic_id = describe_topic(admin, topic).await?.and_then(|current| current.id);
+        let is_same_topic = self.topic_id.is_none() || topic_id == self.topic_id;
+        facts.require(is_same_topic, || format!("topic {topic} has been deleted or re-created"));
+
+        let handled = read_progress(admin, &self.group, topic).await?;
+        facts.require(handled == self.handled, || "another redrive has run".to_owned());
+        Ok(())
+    }
+}
+
+impl Approved<DeadLetters> {
+    /// Sends the records to the partitions that they came from, and marks the dead letters as handled.
+    ///
+    /// # Errors
+    /// Fails like [`DeadLetters::preview`]. If it fails after sending records, the error says how many the next redrive
+    /// repeats.
+    pub async fn apply(self, admin: &Admin, producer: ProducerBuilder) -> Result<Redriven, Error> {
+        self.redrive(admin, producer).await
+    }
 }
 
 impl DeadLetters {
@@ -184,6 +212,10 @@ impl DeadLetters {
 
     /// Records that the first `count` dead letters are handled.
     async fn commit(&self, admin: &Admin, count: usize) -> Result<(), Error> {
+        if self.is_out_of_order {
+            return Ok(());
+        }
+
         let mut offsets: BTreeMap<_, _> = self.ends.clone();
         offsets.extend(self.items[count..].iter().rev().map(|it| (it.partition, it.offset)));
 

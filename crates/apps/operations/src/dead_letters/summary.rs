@@ -107,6 +107,11 @@ impl DeadLetters {
             summary.extend((skipped > 0).then(|| format!("It skips {}: {why}.", plural(skipped, "dead letter"))));
         }
 
+        if self.is_out_of_order && count(&|it| !it.is_handled) > 0 {
+            summary.push(
+                "Older dead letters are waiting, so this one stays too, and their redrive repeats it.".to_owned(),
+            );
+        }
         summary.extend(self.has_more.then(|| "More dead letters are left for the next redrive.".to_owned()));
         summary
     }

@@ -15,6 +15,7 @@ use ottla_protocol::config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+pub(crate) use self::retention::CLEANUP_CONFIGS;
 use self::retention::Sizes;
 use self::space::DeletedBytes;
 pub use self::space::FreedSpace;
@@ -22,6 +23,7 @@ use crate::backup::backup_status;
 use crate::configs::{ConfigChange, TIERING};
 use crate::diagnostics::tiered_sizes;
 use crate::groups::Offsets;
+use crate::hold::{self, Holders};
 use crate::offsets::{self, Position, locate};
 use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
@@ -151,11 +153,12 @@ impl Impact {
         let mut impact = Self::default();
         let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
         let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
-        let mut expired = Vec::new();
 
+        let mut expired = Vec::new();
         let mut expired_bytes = Vec::new();
         let mut compacted = Vec::new();
         let mut at_risk = Vec::new();
+        let mut held_records = 0_u64;
         for (policy, partitions) in &policies {
             let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
             if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
@@ -165,10 +168,22 @@ impl Impact {
             if policy.starts_compacting {
                 compacted.extend(plan.iter().map(|it| it.kept_records));
             }
-            let bytes = DeletedBytes::read(admin, &plan).await;
-            expired_bytes.extend(plan.iter().map(|it| bytes.total(it).max(policy.excess_bytes(it, &sizes))));
 
-            for trim in plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)) {
+            let holders = match hold::parse(&policy.hold) {
+                Some(hold) => Holders::read(admin, &hold, &mut impact.warnings).await,
+                None => Holders::default(),
+            };
+            let aged = Vec::from_iter(plan.iter().map(|trim| keeping_held(trim, &holders)));
+            let bytes = DeletedBytes::read(admin, &aged).await;
+
+            for (trim, aged) in plan.into_iter().zip(&aged) {
+                let unheld = policy.limit_size(trim, &sizes);
+                let trim = keeping_held(&unheld, &holders);
+                held_records = held_records.saturating_add(unheld.deleted_records - trim.deleted_records);
+
+                let excess_bytes = if trim.deleted_records > 0 { policy.excess_bytes(&trim, &sizes) } else { None };
+                expired_bytes.push(bytes.total(aged).max(excess_bytes));
+
                 // Compaction may remove any record that a group has not read yet.
                 at_risk.push(if policy.starts_compacting { whole_log(&trim) } else { trim.clone() });
                 expired.push(trim);
@@ -191,6 +206,12 @@ impl Impact {
 
         if untiered.is_none() || !policies.is_empty() {
             impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
+        }
+
+        if held_records > 0 {
+            let records = plural(held_records, "unread record");
+            impact
+                .say(format!("The hold keeps up to {records} beyond the retention, until its groups have read them."));
         }
 
         if !compacted.is_empty() {
@@ -330,6 +351,18 @@ impl Impact {
 /// Returns whether the records that a change deletes can be counted.
 fn is_counted(change: &ConfigChange) -> bool {
     [cost::RETENTION, cost::CLEANUP_POLICY, cost::TIERING].contains(&change.cost())
+}
+
+/// Ends a trim at the first record that a hold keeps.
+fn keeping_held(trim: &Trim, holders: &Holders) -> Trim {
+    let Some(first_held) = holders.first_held(&trim.topic_partition()) else { return trim.clone() };
+    let deleted_records = first_held.distance_from(Offset::new(trim.log_start_offset)).min(trim.deleted_records);
+    Trim {
+        new_log_start_offset: trim.log_start_offset.saturating_add_unsigned(deleted_records),
+        deleted_records,
+        kept_records: trim.kept_records.saturating_add(trim.deleted_records - deleted_records),
+        ..trim.clone()
+    }
 }
 
 /// Extends a trim to the end of its log.

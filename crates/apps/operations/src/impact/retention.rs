@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
+use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 
 use crate::configs::{ConfigChange, parse_limit};
 use crate::now_ms;
@@ -11,48 +12,51 @@ use crate::offsets::Position;
 use crate::seek::Trim;
 use crate::text::abbreviate;
 
-/// The topic configs. The names of the broker configs that they inherit start with `log.`.
-const NAMES: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
+/// The topic configs that decide what is deleted. The first three inherit broker configs whose names start with `log.`.
+pub(crate) const CLEANUP_CONFIGS: [&str; 4] = ["cleanup.policy", "retention.ms", "retention.bytes", HOLD_GROUPS];
 
 /// The size of each partition in bytes.
 pub(super) type Sizes = BTreeMap<TopicPartition, u64>;
 
 /// What a topic keeps after the change.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Policy {
     max_age_ms: Option<u64>,
     pub(super) max_bytes: Option<u64>,
     pub(super) starts_compacting: bool,
+    /// The list of groups for which retention waits.
+    pub(super) hold: String,
 }
 
 impl Policy {
     /// Applies the changes to a topic's configs. Returns `None` if a resulting value is unknown.
     fn after(entries: &[ConfigEntry], resource: &ConfigResource, changes: &[ConfigChange]) -> Option<Self> {
         let entry = |name| entries.iter().find(|it| it.name == name);
-        let [policy, age, size] = NAMES.map(|name| {
+        let [policy, age, size, hold] = CLEANUP_CONFIGS.map(|name| {
             let entry = entry(name)?;
             change_of(entry, resource, changes).map_or(&entry.value, |change| &change.after).as_deref()
         });
 
         let policy = policy?;
-        let was_compacted = entry(NAMES[0])?.value.as_ref()?.contains("compact");
+        let was_compacted = entry(CLEANUP_CONFIGS[0])?.value.as_ref()?.contains("compact");
         let limit = |value: Option<&str>| if policy.contains("delete") { parse_limit(value?) } else { Some(None) };
         let starts_compacting = policy.contains("compact") && !was_compacted;
-        Some(Self { max_age_ms: limit(age)?, max_bytes: limit(size)?, starts_compacting })
+        let hold = hold.unwrap_or_default().to_owned();
+        Some(Self { max_age_ms: limit(age)?, max_bytes: limit(size)?, starts_compacting, hold })
     }
 
-    pub(super) fn first_retained(self) -> Position {
+    pub(super) fn first_retained(&self) -> Position {
         self.max_age_ms.map_or(Position::Earliest, |age| Position::Time(now_ms().saturating_sub_unsigned(age).max(0)))
     }
 
     /// Returns by how many bytes a partition exceeds `retention.bytes`, if it does.
-    pub(super) fn excess_bytes(self, trim: &Trim, sizes: &Sizes) -> Option<u64> {
+    pub(super) fn excess_bytes(&self, trim: &Trim, sizes: &Sizes) -> Option<u64> {
         sizes.get(&trim.topic_partition())?.checked_sub(self.max_bytes?).filter(|excess| *excess > 0)
     }
 
     /// Extends a trim to the whole partition if that exceeds `retention.bytes`. The sizes of the records are unknown,
     /// so the excess may hold nearly all of them.
-    pub(super) fn limit_size(self, trim: Trim, sizes: &Sizes) -> Trim {
+    pub(super) fn limit_size(&self, trim: Trim, sizes: &Sizes) -> Trim {
         if self.excess_bytes(&trim, sizes).is_none() {
             return trim;
         }
@@ -88,7 +92,7 @@ pub(super) async fn changed_policies(
     let topics = Vec::from_iter(partitions.keys().cloned());
     let mut policies = BTreeMap::<_, Vec<_>>::new();
     let mut unknown = Vec::new();
-    for (topic, entries) in admin.describe_named_configs(topics, &NAMES.map(str::to_owned)).await {
+    for (topic, entries) in admin.describe_named_configs(topics, &CLEANUP_CONFIGS.map(str::to_owned)).await {
         if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {
             continue;
         }
@@ -169,7 +173,8 @@ mod tests {
         let trim =
             Trim { topic, partition: 0, log_start_offset, new_log_start_offset, deleted_records: 20, kept_records: 80 };
         let first_kept = |max_bytes| {
-            let policy = Policy { max_age_ms: None, max_bytes: Some(max_bytes), starts_compacting: false };
+            let policy =
+                Policy { max_age_ms: None, max_bytes: Some(max_bytes), starts_compacting: false, hold: String::new() };
             policy.limit_size(trim.clone(), &[(trim.topic_partition(), 1000)].into()).new_log_start_offset
         };
         assert_eq!([5000, 1000, 900, 0].map(first_kept), [30, 30, 109, 110]);

@@ -26,6 +26,8 @@ pub(crate) use self::layout::{disk_of, name_of, partition_state};
 pub use self::plan::{BrokerLoad, Move, Plan, PlanError};
 pub use self::progress::Progress;
 pub use self::status::MoveStatus;
+use crate::ids;
+use crate::plan::{Approved, ChangePlan, Facts};
 
 impl Plan {
     /// Starts all moves, and returns for each whether the controller accepted it. Their throttle, if any, must be set
@@ -46,5 +48,44 @@ impl Plan {
     #[must_use]
     pub fn accepted(&self, results: &Results<TopicPartition, ()>) -> Vec<Move> {
         self.moves.iter().filter(|it| results.get(&it.topic_partition()).is_some_and(Result::is_ok)).cloned().collect()
+    }
+}
+
+impl ChangePlan for Plan {
+    type Client = Admin;
+    type Error = ottla_client::Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> ottla_client::Result<()> {
+        let Assignments { metadata, running, .. } =
+            Assignments::read(admin, admin.metadata_with_hidden_topics()).await?;
+        for planned in &self.moves {
+            let name = planned.topic_partition();
+            let replicas = match running.get(&name) {
+                Some(reassignment) => Some(ids(&reassignment.replicas)),
+                None => metadata.partition(&name).map(|partition| ids(&partition.replicas)),
+            };
+            facts.require(replicas.as_ref() == Some(&planned.from), || format!("the replicas of {name} have changed"));
+
+            for broker in planned.added() {
+                let is_running = metadata.brokers.iter().any(|it| it.id.get() == broker);
+                facts.require(is_running, || format!("broker {broker} has stopped"));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Approved<Plan> {
+    /// Starts all moves, and returns for each whether the controller accepted it.
+    pub async fn apply(&self, admin: &Admin) -> Results<TopicPartition, ()> {
+        self.start(admin).await
+    }
+
+    /// Lets a controller that runs Ottla throttle the moves that have started, given the `results` of [`Self::apply`].
+    ///
+    /// # Errors
+    /// Fails if a config cannot be changed. Some changes may have been made.
+    pub async fn delegate(&self, admin: &Admin, results: &Results<TopicPartition, ()>) -> ottla_client::Result<()> {
+        throttle::delegate(admin, &self.accepted(results)).await
     }
 }

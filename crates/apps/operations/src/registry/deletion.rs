@@ -5,6 +5,7 @@ use std::fmt;
 use serde::de::IgnoredAny;
 
 use super::{Error, ErrorKind, Registry, Result, SubjectVersion, Version, escape, if_found};
+use crate::plan::{Approved, ChangePlan, Facts};
 use crate::text::plural;
 
 /// A planned deletion. `Display` names what it deletes, as in "2 versions of orders-value".
@@ -68,6 +69,27 @@ impl Deletion {
         }
 
         Ok(())
+    }
+}
+
+impl ChangePlan for Deletion {
+    type Client = Registry;
+    type Error = Error;
+
+    async fn check_facts(&self, registry: &mut Registry, facts: &mut Facts) -> Result<()> {
+        let current = if_found(Self::plan(registry, self.name.clone(), self.is_permanent).await)?;
+        let is_same = current.is_some_and(|current| {
+            current.versions == self.versions && current.has_live_versions == self.has_live_versions
+        });
+        facts.require(is_same, || format!("the versions of subject {} have changed", self.name.subject));
+        Ok(())
+    }
+}
+
+impl Approved<Deletion> {
+    /// Deletes the versions.
+    pub async fn apply(&self, registry: &mut Registry) -> Result<()> {
+        self.execute(registry).await
     }
 }
 

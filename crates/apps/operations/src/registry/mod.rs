@@ -208,6 +208,18 @@ impl Registry {
         Ok(verdict)
     }
 
+    /// Returns the compatibility level that is in effect for a subject, if the registry reports one.
+    pub async fn compatibility(&mut self, subject: &str) -> Result<Option<String>> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Config {
+            compatibility_level: Option<String>,
+        }
+
+        let config = self.get::<Config>(&format!("/config/{}?defaultToGlobal=true", escape(subject))).await;
+        Ok(if_found(config)?.and_then(|config| config.compatibility_level))
+    }
+
     /// Sets the compatibility level of a subject, or the global one. `level` is one of [`LEVELS`], in any case.
     pub async fn set_compatibility(&mut self, subject: Option<&str>, level: &str) -> Result<()> {
         let path = format!("/config{}", subject.map(|subject| format!("/{}", escape(subject))).unwrap_or_default());

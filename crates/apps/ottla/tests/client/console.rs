@@ -29,7 +29,7 @@ fn topic_is_created_changed_and_deleted() {
     let retention = |value: Value| json!({ "kind": "topic", "name": name, "changes": { "retention.ms": value } });
     let preview = console.post("configs/alter?dry_run=true", &retention("2h".into()));
     let changes = json!([{ "name": "retention.ms", "before": "3600000", "after": "7200000" }]);
-    assert_eq!(preview["result"], json!({ "changes": changes, "impact": null }));
+    assert_eq!(preview["result"], json!({ "changes": changes, "impact": null, "warnings": [] }));
     // Run the CLI command that the preview shows, and check that it makes the previewed change.
     cluster.ottla(&Vec::from_iter(preview["command"].as_str().unwrap().split(' ').skip(1))).success();
     let configs = format!("configs?kind=topic&name={name}");
@@ -38,12 +38,11 @@ fn topic_is_created_changed_and_deleted() {
     console.post(&format!("configs/alter?confirm={name}"), &retention(Value::Null));
     console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["is_overridden"] == false);
 
-    let mut trim = json!({ "name": name, "before": "latest" });
-    let preview = console.post("topics/trim?dry_run=true", &trim)["result"].take();
-    assert!(preview["summary"].to_string().contains("up to 1"));
+    let trim = json!({ "name": name, "before": "latest" });
+    let preview = console.post("topics/trim?dry_run=true", &trim);
+    assert!(preview["result"]["summary"].to_string().contains("up to 1"));
     cluster.ottla(&["produce", &name, "after the preview", "--partition", "0"]).success();
-    trim["at_most"] = preview["offsets"].clone();
-    console.post(&format!("topics/trim?confirm={name}"), &trim);
+    console.post(&format!("topics/trim?confirm={name}&plan={}", preview["plan"].as_str().unwrap()), &trim);
     console.until(&path, |it| it["partitions"][0]["log_start_offset"] == "1" && it["offsets"] == 1);
 
     console.post(&format!("topics/add-partitions?confirm={name}"), &json!({ "name": name, "total": 3 }));
@@ -116,7 +115,7 @@ fn schemas_are_compared_checked_and_changed() {
 
     assert_eq!(console.rejection("schemas/register?dry_run=true", &candidate("\"string\"")), "conflict");
     console.post("schemas/compatibility", &json!({ "subject": "a/b", "level": "NONE" }));
-    assert_eq!(console.post("schemas/register", &candidate("\"string\""))["result"], 3);
+    assert_eq!(console.post("schemas/register", &candidate("\"string\""))["result"]["id"], 3);
     console.post("schemas/delete?confirm=a/b", &json!({ "subject": "a/b", "version": 2 }));
     assert_eq!(console.get("subject?name=a/b"), json!({ "name": "a/b", "versions": [1, 3], "compatibility": "NONE" }));
 }
@@ -177,7 +176,7 @@ fn group_is_reset_only_while_empty_and_the_reset_can_be_undone() {
     let mut consumer = cluster.spawn(&["consume", &topic, "--group", &group, "--from", "@earliest", "--limit", "2"]);
     consumer.read_line();
     console.until(&path, |it| it["member_count"] == 1);
-    let rewind = json!({ "group": group, "to": "earliest" });
+    let rewind = json!({ "group": group, "to": "earliest", "topic": topic });
     assert_eq!(console.rejection(&reset, &rewind), "conflict");
     let delete = format!("groups/delete?confirm={group}");
     let target = json!({ "group": group });

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_operations::changes::GroupDeletion;
+use ottla_operations::plan::Approved;
 use ottla_operations::{by_topic, groups};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::api::{Change, Command, Mode, Result, User, all_succeeded};
+use crate::api::{Change, Command, Result, User, all_succeeded};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -17,6 +19,7 @@ pub(super) struct DeleteGroup {
 }
 
 impl Change for DeleteGroup {
+    type Plan = GroupDeletion;
     /// The partitions whose committed offsets are deleted, by topic.
     type Output = BTreeMap<Arc<str>, Vec<i32>>;
 
@@ -36,18 +39,19 @@ impl Change for DeleteGroup {
         format!("DELETE on group {}", self.group)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
-        let admin = user.admin();
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let id = &self.group;
-        let group = groups::describe(admin, id).await?;
+        let group = groups::describe(user.admin(), id).await?;
         groups::require_empty(id, &group)?;
 
-        let offsets = groups::offsets(admin, id, group.group_type).await?;
-        if mode == Mode::Apply {
-            all_succeeded(groups::delete(admin, vec![self.group]).await)?;
-            user.api.groups.invalidate(user).await;
-        }
+        let plan = GroupDeletion::plan(user.admin(), vec![(id.clone(), group.group_type)]).await;
+        let partitions = by_topic(plan.offsets[id].clone()?.partitions().cloned());
+        Ok((plan, partitions))
+    }
 
-        Ok(by_topic(offsets.partitions().cloned()))
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        all_succeeded(plan.apply(user.admin()).await)?;
+        user.api.groups.invalidate(user).await;
+        Ok(preview)
     }
 }

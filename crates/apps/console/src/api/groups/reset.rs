@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Offset, TopicPartition};
+use ottla_operations::changes::OffsetReset;
 use ottla_operations::groups::{self, Offsets, describe, require_empty};
 use ottla_operations::offsets::Position;
-use ottla_operations::seek::{
-    Destination, Seek, Selection, commit, default_partitions, format_offsets, offsets_to_copy, plan_seeks,
-};
+use ottla_operations::plan::Approved;
+use ottla_operations::seek::{Destination, Seek, Selection, default_partitions, format_offsets, offsets_to_copy};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::api::position::{offset_position, time_position};
-use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User, topics};
+use crate::api::{ApiError, Change, Code, Command, Int64, Result, User, topics};
 
 /// A change of a group's committed offsets.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -45,7 +45,7 @@ enum ResetTarget {
     Group(String),
 }
 
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 struct CommittedOffset {
     topic: Arc<str>,
     partition: i32,
@@ -53,7 +53,7 @@ struct CommittedOffset {
 }
 
 /// The effect of a reset.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(super) struct ResetPlan {
     partitions: Vec<PartitionReset>,
     /// The `offsets` of the reset that reverts this one. It leaves out partitions that had no committed offset.
@@ -62,7 +62,7 @@ pub(super) struct ResetPlan {
     member_count: usize,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 struct PartitionReset {
     topic: Arc<str>,
     partition: i32,
@@ -75,6 +75,7 @@ struct PartitionReset {
 }
 
 impl Change for ResetOffsets {
+    type Plan = OffsetReset;
     type Output = ResetPlan;
 
     fn examples() -> Vec<Value> {
@@ -113,40 +114,41 @@ impl Change for ResetOffsets {
         format!("READ on group {} and on its topics", self.group)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<ResetPlan> {
+    /// This works on an active group, so that users can preview the reset before they stop the consumers.
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let admin = user.admin();
         let id = &self.group;
         let group = describe(admin, id).await?;
-
-        // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
-        if mode == Mode::Apply {
-            require_empty(id, &group)?;
-        }
-
         let offsets = groups::offsets(admin, id, group.group_type).await?;
         let (destination, partitions) = Box::pin(self.destination(user, &offsets)).await?;
-        let selections = [Selection { group: id.clone(), group_type: group.group_type, offsets, partitions }];
-        let plan = Box::pin(plan_seeks(admin, &selections, &destination)).await?.concat();
-        if mode == Mode::Apply {
-            let (results, undo) = commit(admin, id, &plan).await;
-            user.api.groups.invalidate(user).await;
+        let selection = Selection { group: id.clone(), group_type: group.group_type, offsets, partitions };
+        let plan = Box::pin(OffsetReset::plan(admin, vec![selection], &destination)).await?;
 
-            if let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) {
-                let hint = format!("other partitions were reset; their previous offsets are {undo}");
-                return Err(if undo.is_empty() { error } else { error.hint(hint) });
-            }
-        }
-
-        let undo = plan.iter().filter_map(Seek::undo).map(|(name, offset)| CommittedOffset {
+        let seeks = &plan.groups[0].seeks;
+        let undo = seeks.iter().filter_map(Seek::undo).map(|(name, offset)| CommittedOffset {
             topic: name.topic,
             partition: name.partition.get(),
             offset: Int64(offset.get()),
         });
-        Ok(ResetPlan {
+        let preview = ResetPlan {
             undo: undo.collect(),
-            partitions: plan.into_iter().map(PartitionReset::from).collect(),
+            partitions: seeks.iter().cloned().map(PartitionReset::from).collect(),
             member_count: group.members.len(),
-        })
+        };
+        Ok((plan, preview))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        require_empty(&self.group, &describe(user.admin(), &self.group).await?)?;
+
+        let (results, undo) = Box::pin(plan.apply(user.admin())).await.pop().expect("the plan has one group")?;
+        user.api.groups.invalidate(user).await;
+
+        let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) else {
+            return Ok(ResetPlan { member_count: 0, ..preview });
+        };
+        let hint = format!("other partitions were reset; their previous offsets are {undo}");
+        Err(if undo.is_empty() { error } else { error.hint(hint) })
     }
 }
 

@@ -4,14 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_operations::dead_letters::{DeadLetter, DeadLetters, Preview, Selection, Status, progress_group};
+use ottla_operations::plan::Approved;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User};
+use crate::api::{ApiError, Change, Code, Command, Int64, Result, User};
 
 const LIMIT_MAX: usize = 1_000;
+const LISTED_LETTERS_MAX: usize = 10;
 const READ_TIMEOUT: Duration = Duration::from_secs(40);
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -36,7 +38,7 @@ pub(super) struct DeadLetterList {
     warnings: Vec<String>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 struct DeadLetterRow {
     /// The position in the dead-letter topic.
     partition: i32,
@@ -54,7 +56,7 @@ struct DeadLetterRow {
     value_text: Option<String>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 struct DeadLetterSource {
     topic: Arc<str>,
     partition: i32,
@@ -74,16 +76,19 @@ pub(super) struct Redrive {
     all: bool,
     /// The maximum number of dead letters, up to the default of 1,000.
     limit: Option<usize>,
+    /// The only dead letter to send, as `TOPIC-PARTITION@OFFSET`.
+    letter: Option<String>,
 }
 
 /// The dead letters that were handled or, in a dry run, would be.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(super) struct RedriveResult {
     dead_letters: usize,
     /// How many of them have a record that is sent.
     records: usize,
-    /// Null unless this is a dry run.
-    preview: Option<Preview>,
+    /// The first ten of them.
+    oldest: Vec<DeadLetterRow>,
+    preview: Preview,
 }
 
 pub(super) async fn list(user: User, DeadLetterQuery { id, topic, all }: DeadLetterQuery) -> Result<DeadLetterList> {
@@ -95,18 +100,20 @@ pub(super) async fn list(user: User, DeadLetterQuery { id, topic, all }: DeadLet
 }
 
 impl Change for Redrive {
+    type Plan = DeadLetters;
     type Output = RedriveResult;
 
     fn examples() -> Vec<Value> {
         vec![
             json!({ "group": "workers" }),
-            json!({ "group": "billing", "topic": "orders-dlt", "all": true, "limit": 10 }),
+            json!({ "group": "billing", "topic": "orders-dlt", "all": true, "limit": 10, "letter": "orders-dlt-0@7" }),
         ]
     }
 
     fn command(&self) -> Command {
         let command = Command::new("group dead-letters redrive").arg(&self.group);
         let command = command.options("--topic", self.topic.as_ref()).options("--limit", self.limit);
+        let command = command.options("--letter", self.letter.as_ref());
         if self.all { command.flag("--all") } else { command }
     }
 
@@ -118,20 +125,35 @@ impl Change for Redrive {
         format!("READ on group {}, and WRITE on the topics of group {}", progress_group(&self.group), self.group)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<RedriveResult> {
+    fn held_bytes(letters: &DeadLetters) -> usize {
+        letters.size_bytes()
+    }
+
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let limit = self.limit.unwrap_or(LIMIT_MAX);
         if limit > LIMIT_MAX {
             return Err(ApiError::invalid(format!("the limit is at most {LIMIT_MAX}")).hint("use the command line"));
         }
 
-        let letters = read(user, Selection { group: self.group, topic: self.topic, all: self.all, limit }).await?;
-        let preview = match mode {
-            Mode::DryRun => Some(Box::pin(letters.preview(user.admin())).await?),
-            Mode::Apply => Box::pin(letters.redrive(user.admin(), user.producer())).await.map(|_| None)?,
-        };
+        let selection = Selection { group: self.group.clone(), topic: self.topic.clone(), all: self.all, limit };
+        let mut letters = read(user, selection).await?;
+        if let Some(position) = &self.letter {
+            letters.choose(position)?;
+        }
 
-        let records = letters.items.iter().filter(|it| it.status.is_sent()).count();
-        Ok(RedriveResult { dead_letters: letters.items.len(), records, preview })
+        let preview = Box::pin(letters.preview(user.admin())).await?;
+        let result = RedriveResult {
+            dead_letters: letters.items.len(),
+            records: letters.items.iter().filter(|it| it.status.is_sent()).count(),
+            oldest: letters.items.iter().take(LISTED_LETTERS_MAX).cloned().map(DeadLetterRow::from).collect(),
+            preview,
+        };
+        Ok((letters, result))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        Box::pin(plan.apply(user.admin(), user.producer())).await?;
+        Ok(preview)
     }
 }
 

@@ -1,14 +1,16 @@
 //! Produces one record.
 
-use ottla_client::{PartitionId, Record, RecordHeader};
-use ottla_operations::cleanup_policy::warn_if_not_compacted;
+use bytes::Bytes;
+use ottla_client::PartitionId;
+use ottla_operations::changes::{NewRecord, RecordSend};
+use ottla_operations::plan::Approved;
 use ottla_operations::records::{DataFormat, HeaderFormats};
 use ottla_operations::registry::{Encoder, Field, SubjectVersion};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, Change, Command, Int64, Mode, Result, User, topics};
+use crate::api::{ApiError, Change, Command, Int64, Result, User, topics};
 
 /// A record to produce.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -53,7 +55,7 @@ struct Input<'a> {
 }
 
 /// Where a record was stored. The partition and the offset are null after a dry run.
-#[derive(Debug, Default, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub(super) struct Produced {
     partition: Option<i32>,
     offset: Option<Int64>,
@@ -62,6 +64,7 @@ pub(super) struct Produced {
 }
 
 impl Change for ProduceRecord {
+    type Plan = RecordSend;
     type Output = Produced;
 
     fn examples() -> Vec<Value> {
@@ -104,7 +107,7 @@ impl Change for ProduceRecord {
         format!("WRITE on topic {}", self.topic)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Produced> {
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         if self.key.is_none() && self.value.is_none() {
             return Err(ApiError::invalid("a tombstone needs a key"));
         }
@@ -118,23 +121,22 @@ impl Change for ProduceRecord {
         let formats = self.header_formats.clone().unwrap_or_default();
         let headers = self.headers.iter().map(|text| formats.encode(text).map_err(ApiError::invalid));
         let headers = headers.collect::<Result<Vec<_>>>()?;
-        let key = self.encode(user, Field::Key).await?;
-        let value = self.encode(user, Field::Value).await?;
+        let key = self.encode(user, Field::Key).await?.map(Bytes::from);
+        let value = self.encode(user, Field::Value).await?.map(Bytes::from);
 
-        let warning = if value.is_none() { warn_if_not_compacted(user.admin(), &self.topic).await } else { None };
-        if mode == Mode::DryRun {
-            return Ok(Produced { warning, ..Produced::default() });
-        }
+        let record = NewRecord { partition, timestamp: None, key, value, headers };
+        let plan = RecordSend::plan(user.admin(), topic, vec![record]).await;
+        let preview = Produced { warning: plan.warning.clone(), ..Produced::default() };
+        Ok((plan, preview))
+    }
 
-        let headers = headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect();
-        let record =
-            Record { partition, key: key.as_deref(), value: value.as_deref(), headers, ..Record::new(&self.topic) };
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
         let producer = user.producer().set("allow.auto.create.topics", "false").build()?;
-        let stored = producer.send(record).await?.await?;
+        let stored = plan.apply(&producer).await.pop().expect("the plan has one record")?;
         Ok(Produced {
             partition: Some(stored.partition.get()),
             offset: stored.offset.map(|it| Int64(it.get())),
-            warning,
+            ..preview
         })
     }
 }

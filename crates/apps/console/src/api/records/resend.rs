@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use ottla_client::{ConsumerRecord, Producer, Record};
+use ottla_client::ConsumerRecord;
 use ottla_operations::age_ms;
+use ottla_operations::changes::{NewRecord, RecordSend};
 use ottla_operations::cleanup_policy::{max_timestamp_age, read_configs};
-use ottla_operations::records::{DataFormat, Doubts, Formats, Order, Origin, Parts as _, Query, Scan, Step};
+use ottla_operations::plan::Approved;
+use ottla_operations::records::{DataFormat, Doubts, Formats, Order, Origin, Query, Scan, Step};
 use ottla_operations::units::format_duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::request::{LIMIT_MAX, OffsetRange, Selection};
-use crate::api::{ApiError, Change, Code, Command, Mode, Result, User, topics};
+use crate::api::{ApiError, Change, Code, Command, Result, User, topics};
 
 /// All matches are held in memory, so that nothing is sent unless the whole search succeeds.
 const MATCHES_BYTES_MAX: usize = 32 << 20;
@@ -44,7 +46,7 @@ pub(super) struct ResendRecords {
 }
 
 /// The records that were sent or, in a dry run, would be.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Serialize, JsonSchema)]
 pub(super) struct Resent {
     records: usize,
     /// How many of them are tombstones.
@@ -56,6 +58,7 @@ pub(super) struct Resent {
 }
 
 impl Change for ResendRecords {
+    type Plan = RecordSend;
     type Output = Resent;
 
     fn examples() -> Vec<Value> {
@@ -88,12 +91,16 @@ impl Change for ResendRecords {
         format!("WRITE on topic {}", self.to)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Resent> {
+    fn held_bytes(plan: &RecordSend) -> usize {
+        plan.size_bytes()
+    }
+
+    async fn plan(&self, user: &User) -> Result<(Self::Plan, Self::Output)> {
         let target = topics::find(user, &self.to).await?;
         let (records, doubts) = user.api.scans.spawn(user, self.query()?, collect).await?.join().await?;
-        let mut partitions = records.iter().map(|it| it.partition.partition);
         if self.keep_partitions
-            && let Some(unknown) = partitions.find(|id| target.partition(*id).is_none())
+            && let Some(unknown) =
+                records.iter().map(|it| it.partition.partition).find(|id| target.partition(*id).is_none())
         {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.to)));
         }
@@ -102,15 +109,22 @@ impl Change for ResendRecords {
             self.check_retention(user, &records).await?;
         }
 
-        if mode == Mode::Apply {
-            // The target topic's own limit decides whether a record is too large.
-            let builder = user.producer().set("max.request.size", MATCHES_BYTES_MAX.to_string());
-            self.send(&builder.set("allow.auto.create.topics", "false").build()?, &records).await?;
-        }
-
         let Doubts { undecided_records, absent_fields } = doubts;
         let tombstones = records.iter().filter(|it| it.value.is_none()).count();
-        Ok(Resent { records: records.len(), tombstones, undecided_records, absent_fields })
+        let preview = Resent { records: records.len(), tombstones, undecided_records, absent_fields };
+
+        let copies = records.into_iter().map(|stored| self.copy(stored)).collect();
+        Ok((RecordSend::plan(user.admin(), target, copies).await, preview))
+    }
+
+    async fn apply(self, user: &User, plan: Approved<Self::Plan>, preview: Self::Output) -> Result<Self::Output> {
+        // The target topic's own limit decides whether a record is too large.
+        let builder = user.producer().set("max.request.size", MATCHES_BYTES_MAX.to_string());
+        let outcomes = plan.apply(&builder.set("allow.auto.create.topics", "false").build()?).await;
+
+        let sent = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+        let Some(error) = outcomes.into_iter().find_map(Result::err) else { return Ok(preview) };
+        Err(ApiError::from(error).hint(format!("{sent} of {} records are known to have been sent", preview.records)))
     }
 }
 
@@ -142,40 +156,14 @@ impl ResendRecords {
         Err(ApiError::invalid(message).hint("do not keep the timestamps, or first raise the topic's retention.ms"))
     }
 
-    /// Waits for the outcome of every record that the producer has accepted, so that an error can count them.
-    async fn send(&self, producer: &Producer, records: &[ConsumerRecord]) -> Result<()> {
-        let mut deliveries = Vec::new();
-        let mut failure = None;
-        let mut sent = 0;
-
-        for stored in records {
-            let record = Record {
-                partition: self.keep_partitions.then_some(stored.partition.partition),
-                timestamp: (self.keep_timestamps && stored.timestamp.get() >= 0).then_some(stored.timestamp),
-                key: stored.key.as_deref(),
-                value: stored.value.as_deref(),
-                headers: stored.headers().collect(),
-                ..Record::new(&self.to)
-            };
-
-            match producer.send(record).await {
-                Ok(delivery) => deliveries.push(delivery),
-                Err(error) => {
-                    failure = Some(error);
-                    break;
-                }
-            }
+    fn copy(&self, stored: ConsumerRecord) -> NewRecord {
+        NewRecord {
+            partition: self.keep_partitions.then_some(stored.partition.partition),
+            timestamp: (self.keep_timestamps && stored.timestamp.get() >= 0).then_some(stored.timestamp),
+            key: stored.key,
+            value: stored.value,
+            headers: stored.headers,
         }
-
-        for delivery in deliveries {
-            match delivery.await {
-                Ok(_) => sent += 1,
-                Err(error) => failure = failure.or(Some(error)),
-            }
-        }
-
-        let hint = format!("{sent} of {} records are known to have been sent", records.len());
-        failure.map_or(Ok(()), |error| Err(ApiError::from(error).hint(hint)))
     }
 
     /// Returns one pipeline per partition, because each has its own offsets.

@@ -1,6 +1,7 @@
 //! The admin client, and the commands that are built on it.
 
 mod apply;
+mod changes;
 mod cluster;
 mod configs;
 mod dead_letters;

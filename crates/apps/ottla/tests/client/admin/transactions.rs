@@ -48,34 +48,44 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
     );
 }
 
+impl Cluster {
+    /// Leaves a transaction open in partition 0. The brokers must not verify transactions.
+    pub(super) async fn hang_transaction(&self, topic: &str, producer_id: i64) {
+        /// The last Produce version at which the broker does not implicitly add the partition to the transaction
+        /// (KIP-890).
+        const OLD_VERSION: i16 = 11;
+        let admin = self.admin_client().await;
+        let leader = admin.describe_topic(topic).await.unwrap().partitions[0].leader.unwrap();
+        // Wait until the leader serves the partition, because the raw request is not retried.
+        wait_until(|| self.partitions(topic, "offsets")[0].is_u64());
+        let producer = ProducerBatch {
+            id: ProducerId::new(producer_id),
+            epoch: ProducerEpoch::new(0),
+            base_sequence: Some(Sequence::new(0)),
+        };
+        let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();
+        let mut batch = BatchBuilder::new().producer(Some(producer)).transactional(true);
+        batch.push(&NewRecord { timestamp: Timestamp::new(now_ms), key: None, value: None, headers: &[] });
+        let partition_data =
+            vec![PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() }];
+        let topic_data = vec![TopicProduceData { name: topic.to_owned(), partition_data, ..Default::default() }];
+        let request = ProduceRequest {
+            transactional_id: Some("lost".into()),
+            acks: -1,
+            timeout_ms: 10_000,
+            topic_data,
+            ..Default::default()
+        };
+        let response = admin.call_with(Target::Broker(leader), OLD_VERSION, move |_| request.clone()).await.unwrap();
+        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    }
+}
+
 #[tokio::test]
 async fn exclusive_hanging_transaction_is_found_and_aborted() {
-    /// The last Produce version at which the broker does not implicitly add the partition to the transaction
-    /// (KIP-890).
-    const OLD_VERSION: i16 = 11;
     let cluster = Cluster::exclusive_with(&["--set", "transaction.partition.verification.enable=false"]);
     let topic = cluster.topic_with("-p 1 -r 1");
-    let admin = cluster.admin_client().await;
-    let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
-    // Wait until the leader serves the partition, because the raw request is not retried.
-    wait_until(|| cluster.partitions(&topic, "offsets") == json!([0]));
-    let producer =
-        ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
-    let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();
-    let mut batch = BatchBuilder::new().producer(Some(producer)).transactional(true);
-    batch.push(&NewRecord { timestamp: Timestamp::new(now_ms), key: None, value: None, headers: &[] });
-    let partition_data =
-        vec![PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() }];
-    let topic_data = vec![TopicProduceData { name: topic.clone(), partition_data, ..Default::default() }];
-    let request = ProduceRequest {
-        transactional_id: Some("lost".into()),
-        acks: -1,
-        timeout_ms: 10_000,
-        topic_data,
-        ..Default::default()
-    };
-    let response = admin.call_with(Target::Broker(leader), OLD_VERSION, move |_| request.clone()).await.unwrap();
-    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+    cluster.hang_transaction(&topic, 77).await;
 
     let hanging = &cluster.items("txn list --hanging")[0];
     assert_eq!((&hanging["producer_id"], &hanging["first_offset"]), (&json!(77), &json!(0)));

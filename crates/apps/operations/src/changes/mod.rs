@@ -1,0 +1,26 @@
+//! The [plans](crate::plan) of the changes that the commands and the console make.
+//!
+//! A few plans are defined with what they are computed from: those of `contents`, `dead_letters`, `healing`,
+//! `reassign`, `registry` and `removal`.
+
+mod access;
+mod cluster;
+mod configs;
+mod groups;
+mod partitions;
+mod records;
+mod sample;
+mod schemas;
+mod topics;
+mod transactions;
+
+pub use self::access::{AclEdit, PasswordChange, QuotaEdit, UserDeletion};
+pub use self::cluster::{ConnectorAction, MaintenanceSwitch};
+pub use self::configs::ConfigEdit;
+pub use self::groups::{GroupDeletion, GroupSeeks, OffsetReset};
+pub use self::partitions::Elections;
+pub use self::records::{NewRecord, RecordDeletion, RecordSend};
+pub use self::sample::SampleRemoval;
+pub use self::schemas::{NewVersion, SettingsEdit, SubjectState};
+pub use self::topics::{PartitionAddition, TopicCreation, TopicDeletion};
+pub use self::transactions::{HangingAbort, TransactionAbort};
