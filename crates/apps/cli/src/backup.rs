@@ -5,6 +5,8 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::backup::{BackupRequest, BackupStatus, DeletedTopic, DeletedTopicState, Remnant, backup_status};
+use ottla_operations::changes::BackupWork;
+use ottla_operations::plan::Approved;
 use ottla_operations::shell;
 use ottla_operations::text::plural;
 use ottla_operations::undo::{undo_command, without_restored};
@@ -65,7 +67,10 @@ pub(crate) async fn run(args: BackupArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Status(watch) => status(watch, cx).await,
         Command::Deleted(watch) => watch.run(cx, async || list_deleted(cx).await).await,
-        Command::Now(wait) => execute(BackupRequest::Update, wait, cx).await,
+        Command::Now(wait) => {
+            let plan = BackupWork { request: BackupRequest::Update, status: read(&cx.admin().await?).await? };
+            execute(Approved::without_review(plan), wait, cx).await
+        }
         Command::Purge { wait, confirm } => purge(wait, confirm, cx).await,
     }
 }
@@ -96,25 +101,28 @@ fn check(is_failing: bool) -> Result<()> {
 }
 
 async fn purge(wait: Wait, confirm: Confirm, cx: &Context) -> Result<()> {
-    let status = read(&cx.admin().await?).await?;
+    let mut admin = cx.admin().await?;
+    let status = read(&admin).await?;
     let since = status.oldest_at_ms.map(|at| format!(" since {}", format_time(at))).unwrap_or_default();
     cx.note(format!("A purge keeps only the current state. No deletion or other change{since} can then be undone."));
 
-    if !confirm.ask(cx, "Delete the earlier restore points?")? {
-        return cx.print(&report(&status));
+    let plan = BackupWork { request: BackupRequest::Purge, status: status.clone() };
+    match confirm.approve(cx, plan, &mut admin, "Delete the earlier restore points?").await? {
+        Some(plan) => execute(plan, wait, cx).await,
+        None => cx.print(&report(&status)),
     }
-    execute(BackupRequest::Purge, wait, cx).await
 }
 
 /// Submits a request, waits until it is done, and prints the status.
-async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) -> Result<()> {
+async fn execute(plan: Approved<BackupWork>, Wait { max_wait }: Wait, cx: &Context) -> Result<()> {
+    let request = plan.request;
     let work = match request {
         BackupRequest::Update => "the backup",
         BackupRequest::Purge => "the purge",
     };
 
     let admin = cx.admin().await?;
-    let submitted = request.submit(&admin, &read(&admin).await?).await;
+    let submitted = plan.apply(&admin).await;
     let number = submitted.map_err(|error| Error::from(error).context(format!("cannot request {work}")))?;
     let progress = cx.progress(format!("Waiting for {work}"), None);
 

@@ -1,9 +1,10 @@
-//! `--dry-run`, and the confirmation of destructive commands.
+//! `--dry-run`, and the approval of a command's plan (ADR 0051).
 
 use std::io::{IsTerminal as _, stderr, stdin};
 use std::process::ExitCode;
 
 use clap::{ArgMatches, Args};
+use ottla_operations::plan::{Approved, ChangePlan};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -35,6 +36,11 @@ impl DryRun {
         }
         self.dry_run
     }
+
+    /// Approves a plan that needs no confirmation. Returns `None` in a dry run.
+    pub(crate) fn approve<P>(self, cx: &Context, plan: P) -> Option<Approved<P>> {
+        (!self.stops(cx)).then(|| Approved::without_review(plan))
+    }
 }
 
 /// The flags of a destructive command.
@@ -48,6 +54,26 @@ pub(crate) struct Confirm {
 }
 
 impl Confirm {
+    /// Approves a plan that has been printed, once the user has answered `question`. Returns `None` in a dry run.
+    ///
+    /// # Errors
+    /// Fails like [`Self::ask`], or if the plan has become out of date during the prompt.
+    pub(crate) async fn approve<P: ChangePlan<Error: Into<Error>>>(
+        self,
+        cx: &Context,
+        plan: P,
+        client: &mut P::Client,
+        question: impl AsRef<str>,
+    ) -> Result<Option<Approved<P>>> {
+        if !self.ask(cx, question)? {
+            return Ok(None);
+        }
+        if self.yes {
+            return Ok(Some(Approved::without_review(plan)));
+        }
+        Approved::after_review(plan, client).await.map(Some)
+    }
+
     /// Asks `question` on the terminal, unless `--yes` was given. Returns `false` in a dry run.
     ///
     /// # Errors

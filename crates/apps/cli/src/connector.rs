@@ -1,7 +1,9 @@
 //! `ottla connector`.
 
 use clap::{Args, Subcommand};
+use ottla_operations::changes::ConnectorAction;
 use ottla_operations::connect::{Action, Connector, Worker};
+use ottla_operations::plan::Approved;
 use serde_json::json;
 
 use crate::context::Context;
@@ -54,7 +56,7 @@ pub(crate) async fn run(args: ConnectorArgs, cx: &Context) -> Result<()> {
         Command::Resume { name } => (name, Action::Resume, "resume"),
         Command::Restart { name, task } => (name, Action::Restart(task), "restart"),
     };
-    args.connect.control(&name, action, cx.timeout()).await?;
+    Approved::without_review(ConnectorAction { name: name.clone(), action }).apply(&args.connect, cx.timeout()).await?;
 
     let report = Report::new("ConnectorAction", [json!({ "name": name, "action": verb })]);
     cx.print(&report.text(format!("The worker has accepted the request to {verb} {name}.")))

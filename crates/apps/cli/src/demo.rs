@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::AdminConfig;
+use ottla_operations::changes::{NewVersion, TopicCreation};
+use ottla_operations::plan::Approved;
 use ottla_operations::registry::{Definition, Normalize};
 use ottla_operations::sample::{self, Client, Workload};
 use ottla_schema::{Format, Schema};
@@ -41,7 +43,8 @@ async fn prepare(cluster: OwnCluster<'_>, registry_url: Option<&str>, brokers: u
     };
 
     let workload = Workload { prefix: PREFIX, producer: cluster.builder(), consumer: cluster.builder(), schema };
-    cluster.builder::<AdminConfig>().connect().await?.create_topic(workload.new_topic(brokers)).await?;
+    let admin = cluster.builder::<AdminConfig>().connect().await?;
+    Approved::without_review(TopicCreation::new(workload.new_topic(brokers))).apply(&admin).await?;
     Ok(workload)
 }
 
@@ -50,7 +53,8 @@ async fn register_schema(cluster: OwnCluster<'_>, url: &str) -> Result<(i32, Sch
     let definition = Definition { format: Format::Avro, text: sample::SCHEMA.to_owned(), references: Vec::new() };
     let subject = format!("{}-value", sample::topic(PREFIX));
 
-    let id = registry.register(&subject, &definition, Normalize::AsConfigured).await?;
+    let plan = NewVersion { subject, schema: definition.clone(), normalize: Normalize::AsConfigured, previewed: None };
+    let id = Approved::without_review(plan).apply(&mut registry).await?;
     Ok((id, registry.parse(&definition, None).await?))
 }
 

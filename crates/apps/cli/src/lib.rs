@@ -22,6 +22,7 @@ mod impact;
 mod interrupt;
 mod outcome;
 mod output;
+#[allow(clippy::disallowed_methods, reason = "a node sets up its own cluster")]
 mod own_cluster;
 mod pace;
 mod producer_args;
@@ -37,6 +38,7 @@ mod watchdog;
 
 mod acl;
 mod backup;
+#[allow(clippy::disallowed_methods, reason = "it changes only its own temporary topic")]
 mod bench;
 mod broker;
 mod cluster;
@@ -48,6 +50,7 @@ mod contents;
 mod demo;
 mod docs;
 mod doctor;
+#[allow(clippy::disallowed_methods, reason = "an injected fault has no preview")]
 mod fault;
 mod group;
 mod lockout;

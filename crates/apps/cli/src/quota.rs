@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
+use ottla_operations::changes::QuotaEdit;
+use ottla_operations::plan::Approved;
 use ottla_operations::quotas::{self, flag, parse_byte_rate, parse_key, parse_number};
 use ottla_operations::shell;
 use serde::Serialize;
@@ -164,8 +166,8 @@ async fn set(args: &SetArgs, cx: &Context) -> Result<()> {
 
     let quotas = load(cx).await?;
     let entity = quotas.as_stored(entity);
-    if !args.dry_run.stops(cx) {
-        apply(cx, &entity, &changes, &quotas).await?;
+    if let Some(plan) = args.dry_run.approve(cx, QuotaEdit::new(entity.clone(), changes.clone(), &quotas)) {
+        apply(cx, plan, &entity, undo_commands(&entity, &changes, &quotas)).await?;
     }
 
     cx.print(&report(&entity, &changes, &quotas))
@@ -185,13 +187,16 @@ async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
 
     cx.print(&report(&entity, &changes, &quotas))?;
     let question = format!("Delete {} of {entity}?", plural(changes.len(), "quota"));
-    if args.confirm.ask(cx, question)? { apply(cx, &entity, &changes, &quotas).await } else { Ok(()) }
+    let undo = undo_commands(&entity, &changes, &quotas);
+    let plan = QuotaEdit::new(entity.clone(), changes, &quotas);
+    let Some(plan) = args.confirm.approve(cx, plan, &mut cx.admin().await?, question).await? else { return Ok(()) };
+    apply(cx, plan, &entity, undo).await
 }
 
-async fn apply(cx: &Context, entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Result<()> {
-    let result = cx.admin().await?.alter_quotas(entity, changes).await;
+async fn apply(cx: &Context, plan: Approved<QuotaEdit>, entity: &QuotaEntity, undo: Vec<shell::Command>) -> Result<()> {
+    let result = plan.apply(&cx.admin().await?).await;
     result.map_err(|error| Error::from(error).context(format!("cannot change the quotas of {entity}")))?;
-    undo_commands(entity, changes, before).iter().for_each(|command| cx.note_undo(command));
+    undo.iter().for_each(|command| cx.note_undo(command));
     Ok(())
 }
 

@@ -2,6 +2,8 @@
 
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode, TopicPartition};
+use ottla_operations::changes::{HangingAbort, TransactionAbort};
+use ottla_operations::plan::Approved;
 use ottla_operations::transactions::{self, OpenTransaction, Transaction, TransactionStatus};
 use ottla_operations::{abort, failure};
 
@@ -130,12 +132,14 @@ async fn list_hanging(cx: &Context) -> Result<Report> {
 }
 
 async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
-    let transaction = find(&cx.admin().await?, id).await?;
+    let mut admin = cx.admin().await?;
+    let transaction = find(&admin, id).await?;
     abort::require_ongoing(&transaction)?;
     cx.print(&details(&transaction))?;
 
-    if confirm.ask(cx, format!("Abort the transaction of {id}, and fence its producer?"))? {
-        let result = cx.admin().await?.fence_producer(id).await;
+    let question = format!("Abort the transaction of {id}, and fence its producer?");
+    if let Some(plan) = confirm.approve(cx, TransactionAbort(transaction), &mut admin, question).await? {
+        let result = plan.apply(&admin).await;
         result.map_err(|error| Error::from(error).context(format!("cannot abort the transaction of \"{id}\"")))?;
         cx.note(format!(
             "Fenced the producer of {id}. Its transaction is aborted, unless it had just begun to commit."
@@ -146,7 +150,7 @@ async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
 }
 
 async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, args: &AbortArgs) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let transaction = abort::find_hanging(&admin, partition, offset).await?;
     cx.print(&open_transactions(std::slice::from_ref(&transaction)))?;
 
@@ -155,7 +159,9 @@ async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, ar
     }
 
     if args.confirm.ask(cx, "Abort this transaction?")? {
-        let result = abort::abort_hanging(&admin, &transaction).await;
+        // Even with `--yes`, because a marker for a producer that has continued would break its next transaction.
+        let plan = Approved::after_review::<Error>(HangingAbort(transaction), &mut admin).await?;
+        let result = plan.apply(&admin).await;
         result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
         cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
     }

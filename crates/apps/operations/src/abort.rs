@@ -60,15 +60,3 @@ pub fn require_idle(transaction: &OpenTransaction) -> Result<(), Error> {
         .hint("wait, or add --force if the producer has stopped")
         .into())
 }
-
-/// Aborts a transaction from [`find_hanging`].
-///
-/// # Errors
-/// Fails if the producer has written since, because the marker aborts whichever transaction it has open.
-pub async fn abort_hanging(admin: &Admin, transaction: &OpenTransaction) -> Result<(), Error> {
-    let partition = TopicPartition::new(transaction.topic.clone(), transaction.partition);
-    if find_hanging(admin, &partition, transaction.first_offset).await?.producer != transaction.producer {
-        return Err(Rejection::new(Failure::Conflict, "the producer has written again; nothing was changed").into());
-    }
-    Ok(admin.abort_hanging_transaction(&partition, transaction.producer).await?)
-}

@@ -77,7 +77,7 @@ impl BackupRequest {
     ///
     /// # Errors
     /// Fails without DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster, or without an active controller.
-    pub async fn submit(self, admin: &Admin, status: &BackupStatus) -> Result<i64> {
+    pub(crate) async fn submit(self, admin: &Admin, status: &BackupStatus) -> Result<i64> {
         let name = match self {
             Self::Update => "ottla.backup.request",
             Self::Purge => "ottla.backup.purge.request",

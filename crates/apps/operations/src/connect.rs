@@ -94,7 +94,7 @@ impl Worker {
     ///
     /// # Errors
     /// Fails in the same cases as [`Self::connectors`], and also if the connector or the task does not exist.
-    pub async fn control(&self, name: &str, action: Action, timeout: Duration) -> Result<(), Error> {
+    pub(crate) async fn control(&self, name: &str, action: Action, timeout: Duration) -> Result<(), Error> {
         // Reject names that would make the URL path point to another resource.
         if matches!(name, "" | "." | "..") {
             return Err(self.0.error(Failure::Invalid, format!("invalid connector name \"{name}\"")));

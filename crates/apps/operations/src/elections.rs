@@ -57,7 +57,11 @@ pub fn plan(
 }
 
 /// Runs the elections. A partition that no longer needs one counts as a success.
-pub async fn run(admin: &Admin, election: Election, partitions: Vec<TopicPartition>) -> Results<TopicPartition, ()> {
+pub(crate) async fn run(
+    admin: &Admin,
+    election: Election,
+    partitions: Vec<TopicPartition>,
+) -> Results<TopicPartition, ()> {
     accepting(ErrorCode::ElectionNotNeeded, admin.elect_leaders(election, partitions).await)
 }
 

@@ -126,7 +126,7 @@ pub fn require_empty(id: &str, group: &GroupDescription) -> Result<(), Error> {
 
 /// Deletes groups that the caller has just described. A missing group counts as deleted, because the client has
 /// probably retried a deletion whose response was lost.
-pub async fn delete(admin: &Admin, ids: Vec<String>) -> Results<String, ()> {
+pub(crate) async fn delete(admin: &Admin, ids: Vec<String>) -> Results<String, ()> {
     accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await)
 }
 
@@ -134,7 +134,7 @@ pub async fn delete(admin: &Admin, ids: Vec<String>) -> Results<String, ()> {
 ///
 /// # Errors
 /// Fails if a member subscribes to one of the topics, or if a share group has members.
-pub async fn delete_offsets(
+pub(crate) async fn delete_offsets(
     admin: &Admin,
     id: &str,
     group: &GroupDescription,

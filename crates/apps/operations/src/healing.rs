@@ -134,18 +134,6 @@ impl Recommendation {
         });
         voter.into_iter().chain(moves).collect()
     }
-
-    /// Replaces the dead voter, if there is one.
-    ///
-    /// # Errors
-    /// Fails if the quorum has changed, or the controller rejects a step.
-    pub async fn replace_voter(&self, admin: &Admin) -> Result<(), Error> {
-        let Some(VoterReplacement { dead, spare }) = self.voter else { return Ok(()) };
-        if let Some(spare) = spare {
-            voters::add(admin, spare, None).await?;
-        }
-        voters::remove(admin, dead).await
-    }
 }
 
 impl ChangePlan for Recommendation {
@@ -169,6 +157,18 @@ impl Approved<Recommendation> {
     /// Returns the moves.
     pub fn moves(&self) -> Approved<Plan> {
         Approved(self.plan.clone())
+    }
+
+    /// Replaces the dead voter, if there is one.
+    ///
+    /// # Errors
+    /// Fails if the quorum has changed, or the controller rejects a step.
+    pub async fn replace_voter(&self, admin: &Admin) -> Result<(), Error> {
+        let Some(VoterReplacement { dead, spare }) = self.voter else { return Ok(()) };
+        if let Some(spare) = spare {
+            voters::add(admin, spare, None).await?;
+        }
+        voters::remove(admin, dead).await
     }
 }
 

@@ -41,7 +41,7 @@ impl DirMove {
 ///
 /// # Errors
 /// Fails if the cluster's `metadata.version` is below 4.3.
-pub async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -> ottla_client::Result<()> {
+pub(crate) async fn cordon(admin: &Admin, broker: i32, path: &str, is_cordoned: bool) -> ottla_client::Result<()> {
     let resource = ConfigResource::Broker(NodeId::new(broker));
     let names = [LOG_DIRS, CORDONED].map(str::to_owned);
     let configs = admin.describe_named_configs([resource.clone()], &names).await.remove(&resource);

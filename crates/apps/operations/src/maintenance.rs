@@ -137,7 +137,7 @@ impl Maintenance {
     ///
     /// # Errors
     /// Fails without ALTER_CONFIGS on the cluster.
-    pub async fn set(&self, admin: &Admin, is_active: bool) -> ottla_client::Result<()> {
+    pub(crate) async fn set(&self, admin: &Admin, is_active: bool) -> ottla_client::Result<()> {
         admin.edit_config_list(&ConfigResource::Cluster, MAINTENANCE_BROKERS, &self.broker.to_string(), is_active).await
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! Each step follows from the state of the cluster, so a removal can be interrupted and repeated:
 //!
-//! 1. [`Removal::begin`] keeps new replicas off the broker.
+//! 1. The approved removal's `begin` keeps new replicas off the broker.
 //! 2. The caller executes [`Removal::plan`], and reads the removal again until [`Removal::is_empty`].
-//! 3. [`Removal::finish`] removes the voter, and unregisters the broker.
+//! 3. `finish` removes the voter, and unregisters the broker.
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, NodeId};
@@ -82,6 +82,34 @@ impl Removal {
     pub fn is_empty(&self) -> bool {
         self.plan.moves.is_empty() && self.running.is_empty()
     }
+}
+
+impl ChangePlan for Removal {
+    type Client = Admin;
+    type Error = Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
+        let broker = self.broker;
+        self.plan.check_facts(admin, facts).await?;
+
+        // This also repeats the checks that the removal loses no records and no majority.
+        let current = Box::pin(Self::read(admin, broker)).await?;
+        facts.require(current.is_some(), || format!("broker {broker} has been removed"));
+        let Some(current) = current else { return Ok(()) };
+
+        facts.require(current.is_empty() || !self.is_empty(), || format!("broker {broker} has got new replicas"));
+        facts.require(current.is_up == self.is_up, || format!("broker {broker} has started or stopped"));
+        let is_same_quorum = current.is_voter == self.is_voter && current.warnings == self.warnings;
+        facts.require(is_same_quorum, || "the voters have changed".to_owned());
+        Ok(())
+    }
+}
+
+impl Approved<Removal> {
+    /// Returns the moves that have yet to start.
+    pub fn moves(&self) -> Approved<Plan> {
+        Approved(self.plan.clone())
+    }
 
     /// Keeps new replicas off the broker.
     ///
@@ -123,39 +151,11 @@ impl Removal {
     }
 }
 
-impl ChangePlan for Removal {
-    type Client = Admin;
-    type Error = Error;
-
-    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
-        let broker = self.broker;
-        self.plan.check_facts(admin, facts).await?;
-
-        // This also repeats the checks that the removal loses no records and no majority.
-        let current = Box::pin(Self::read(admin, broker)).await?;
-        facts.require(current.is_some(), || format!("broker {broker} has been removed"));
-        let Some(current) = current else { return Ok(()) };
-
-        facts.require(current.is_empty() || !self.is_empty(), || format!("broker {broker} has got new replicas"));
-        facts.require(current.is_up == self.is_up, || format!("broker {broker} has started or stopped"));
-        let is_same_quorum = current.is_voter == self.is_voter && current.warnings == self.warnings;
-        facts.require(is_same_quorum, || "the voters have changed".to_owned());
-        Ok(())
-    }
-}
-
-impl Approved<Removal> {
-    /// Returns the moves that have yet to start.
-    pub fn moves(&self) -> Approved<Plan> {
-        Approved(self.plan.clone())
-    }
-}
-
 /// Ends a removal that has not finished. The moves that have started continue.
 ///
 /// # Errors
 /// Fails if the broker is not registered, or without ALTER_CONFIGS on the cluster.
-pub async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
+pub(crate) async fn cancel(admin: &Admin, broker: i32) -> Result<(), Error> {
     let is_running = admin.brokers().await?.iter().any(|it| it.id.get() == broker);
 
     if let Some(status) = balancer_status(admin).await? {

@@ -23,7 +23,7 @@ const REBALANCE_WAIT: Duration = Duration::from_secs(8);
 /// The number of groups whose commits share one timeout.
 const GROUPS_PER_CALL: usize = 1_000;
 
-/// The change of one committed offset, or of a share group's start offset. Execute it with [`commit`].
+/// The change of one committed offset, or of a share group's start offset.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Seek {
     /// The topic name.
@@ -93,12 +93,15 @@ pub async fn offsets_to_copy(admin: &Admin, source: &str) -> Result<BTreeMap<Top
 
 /// Commits the changes of a plan. Also returns the [formatted](format_offsets) previous offsets of the partitions that
 /// were changed, so that the user can undo even a partial change.
-pub async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<TopicPartition, ()>, String) {
+async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<TopicPartition, ()>, String) {
     commit_each(admin, &[(group, plan)]).await.pop().expect("each plan has an outcome")
 }
 
 /// Like [`commit`], for the plans of distinct groups. Returns the outcomes in the same order.
-pub async fn commit_each(admin: &Admin, plans: &[(&str, &[Seek])]) -> Vec<(Results<TopicPartition, ()>, String)> {
+pub(crate) async fn commit_each(
+    admin: &Admin,
+    plans: &[(&str, &[Seek])],
+) -> Vec<(Results<TopicPartition, ()>, String)> {
     let mut outcomes = Vec::new();
     for plans in plans.chunks(GROUPS_PER_CALL) {
         let mut commits = BTreeMap::new();
@@ -128,7 +131,7 @@ pub async fn commit_each(admin: &Admin, plans: &[(&str, &[Seek])]) -> Vec<(Resul
 ///
 /// # Errors
 /// Fails if the group cannot be described, or a member cannot be removed.
-pub async fn commit_removing_members(
+pub(crate) async fn commit_removing_members(
     admin: &Admin,
     id: &str,
     plan: &[Seek],
@@ -165,7 +168,7 @@ async fn remove_members(admin: &Admin, id: &str, group: &GroupDescription) -> Re
     Ok(())
 }
 
-/// Returns whether a [`commit`] has failed because the group has members.
+/// Returns whether a commit has failed because the group has members.
 #[must_use]
 pub fn is_group_active(error: &ottla_client::Error) -> bool {
     matches!(error.code(), Some(ErrorCode::UnknownMemberId | ErrorCode::RebalanceInProgress | ErrorCode::NonEmptyGroup))
@@ -176,7 +179,7 @@ pub fn format_offsets(offsets: impl IntoIterator<Item = (TopicPartition, Offset)
     Vec::from_iter(offsets.into_iter().map(|(partition, offset)| format!("{partition}={offset}"))).join(",")
 }
 
-/// The deletion of one partition's oldest records. Execute it with [`trim`].
+/// The deletion of one partition's oldest records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trim {
     /// The topic name.
@@ -202,7 +205,7 @@ impl Trim {
 }
 
 /// Deletes the records of a plan, and returns the outcome for each partition that has any to delete.
-pub async fn trim(admin: &Admin, plan: &[Trim]) -> BTreeMap<TopicPartition, Result<(), Error>> {
+pub(crate) async fn trim(admin: &Admin, plan: &[Trim]) -> BTreeMap<TopicPartition, Result<(), Error>> {
     let trims = plan.iter().filter(|it| it.deleted_records > 0);
     let offsets = Vec::from_iter(trims.map(|it| (it.topic_partition(), Offset::new(it.new_log_start_offset))));
 
@@ -250,7 +253,7 @@ pub enum Destination {
 ///
 /// # Errors
 /// Fails if the destination [cannot be found](locate_all), or if a shift has no committed offset to start from.
-pub async fn plan_seeks(
+pub(crate) async fn plan_seeks(
     admin: &Admin,
     selections: &[Selection],
     destination: &Destination,

@@ -79,7 +79,7 @@ pub fn check_addition(quorum: &Quorum, node: i32) -> Result<Option<Uuid>, Error>
 ///
 /// # Errors
 /// See [`check_removal`].
-pub async fn remove(admin: &Admin, node: i32) -> Result<(), Error> {
+pub(crate) async fn remove(admin: &Admin, node: i32) -> Result<(), Error> {
     if let Some(directory) = check_removal(admin, &admin.describe_quorum().await?, node).await? {
         admin.remove_voter(NodeId::new(node), directory).await?;
     }
@@ -90,7 +90,7 @@ pub async fn remove(admin: &Admin, node: i32) -> Result<(), Error> {
 ///
 /// # Errors
 /// See [`check_addition`].
-pub async fn add(admin: &Admin, node: i32, listener: Option<&ControllerListener>) -> Result<(), Error> {
+pub(crate) async fn add(admin: &Admin, node: i32, listener: Option<&ControllerListener>) -> Result<(), Error> {
     if let Some(directory) = check_addition(&admin.describe_quorum().await?, node)? {
         admin.add_voter(NodeId::new(node), directory, listener).await?;
     }

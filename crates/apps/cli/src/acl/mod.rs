@@ -6,8 +6,10 @@ mod selection;
 use clap::{Args, Subcommand};
 use ottla_access::Principal;
 use ottla_access::acl::{Acl, AclFilter, PatternType, Permission, ResourceType, WILDCARD};
-use ottla_operations::access::{check_new_acl, review_acl_change};
-use ottla_operations::acls::{self, command, exactly, parse_host, parse_principal, pattern_filter, spelling};
+use ottla_operations::access::check_new_acl;
+use ottla_operations::acls::{self, command, parse_host, parse_principal, pattern_filter, spelling};
+use ottla_operations::changes::AclEdit;
+use ottla_operations::plan::Approved;
 use serde::Serialize;
 
 use self::selection::{Operations, Resources};
@@ -149,10 +151,10 @@ async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
 async fn add(args: &AddArgs, cx: &Context) -> Result<()> {
     let acls = args.acls()?;
     acls.iter().try_for_each(check_new_acl)?;
-    check_change(&acls, &[], cx).await?;
+    let plan = plan(acls.clone(), Vec::new(), cx).await?;
 
     if !args.dry_run.is_set() {
-        let result = cx.admin().await?.create_acls(&acls).await;
+        let result = Approved::without_review(plan).apply(&cx.admin().await?).await;
         result.map_err(|error| Error::from(error).context("cannot add the ACLs"))?;
     }
     cx.print(&report(&acls))?;
@@ -171,13 +173,13 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
             .hint("`ottla acl list` shows all ACLs; add --deny to match a deny ACL, or --prefix for a prefixed ACL"));
     }
     cx.print(&report(&acls))?;
-    check_change(&[], &acls, cx).await?;
+    let plan = plan(Vec::new(), acls.clone(), cx).await?;
 
-    if !args.confirm.ask(cx, format!("Remove {}?", plural(acls.len(), "ACL")))? {
-        return Ok(());
-    }
-    // Use one exact filter per ACL, so that ACLs added during the prompt are not removed.
-    let removed = cx.admin().await?.delete_acls(&Vec::from_iter(acls.iter().map(exactly))).await;
+    let mut admin = cx.admin().await?;
+    let question = format!("Remove {}?", plural(acls.len(), "ACL"));
+    let Some(plan) = args.confirm.approve(cx, plan, &mut admin, question).await? else { return Ok(()) };
+
+    let removed = plan.apply(&admin).await;
     let removed = removed.map_err(|error| Error::from(error).context("cannot remove the ACLs"))?;
     cx.note(format!("Removed {}.", plural(removed.len(), "ACL")));
     if let [acl] = acls.as_slice() {
@@ -187,12 +189,10 @@ async fn remove(args: &RemoveArgs, cx: &Context) -> Result<()> {
 }
 
 /// Rejects a change that the caller could not undo, and warns of any other loss of access.
-async fn check_change(added: &[Acl], removed: &[Acl], cx: &Context) -> Result<()> {
-    let caller = lockout::caller(cx).await?;
-    for warning in review_acl_change(&caller, added, removed).map_err(Error::lockout)? {
-        cx.warn(warning);
-    }
-    Ok(())
+async fn plan(added: Vec<Acl>, removed: Vec<Acl>, cx: &Context) -> Result<AclEdit> {
+    let plan = AclEdit::plan(&lockout::caller(cx).await?, added, removed).map_err(Error::lockout)?;
+    plan.warnings.iter().for_each(|warning| cx.warn(warning));
+    Ok(plan)
 }
 
 impl AddArgs {

@@ -1,12 +1,13 @@
 //! `ottla broker empty-dir` and `move-dir`.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
-use ottla_client::admin::{ConfigResource, LogDir};
-use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_client::admin::LogDir;
+use ottla_client::{Admin, TopicPartition};
+use ottla_operations::changes::{Cordon, DirMoves};
 use ottla_operations::log_dirs::{self, DirMove};
+use ottla_operations::plan::Approved;
 use ottla_operations::shell::Command;
 
 use crate::confirm::Confirm;
@@ -19,7 +20,6 @@ use crate::partition::parse_rate;
 use crate::units::{format_bytes, plural};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-const THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&["ottla broker empty-dir 1 /disk1/ottla --dry-run  # exits with 3 if there is none"]))]
@@ -64,22 +64,22 @@ pub(super) async fn empty(EmptyArgs { broker, path, options }: EmptyArgs, cx: &C
     let admin = cx.admin().await?;
     let dirs = log_dirs::read(&admin, broker).await?;
     let source = log_dirs::find(&dirs, &path)?;
-    let mut moves = log_dirs::plan(&dirs, source, None, |_| true)?;
-    if !options.confirm(cx, &moves, format!("Cordon {path}, and move {}?", plural(moves.len(), "replica")))? {
-        return Ok(());
-    }
+    let moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+    let question = format!("Cordon {path}, and move {}?", plural(moves.len(), "replica"));
+    let Some(mut plan) = options.approve(cx, DirMoves { broker, moves }, question).await? else { return Ok(()) };
 
-    let cordoned = log_dirs::cordon(&admin, broker, &source.path, true).await;
+    let cordoned = Approved::without_review(Cordon { broker, path: source.path.clone() }).apply(&admin).await;
     cordoned.map_err(|error| Error::from(error).context(format!("cannot cordon {path}")))?;
 
     // A replica can be created in the directory until the broker has applied the cordon.
     loop {
-        options.execute(cx, &admin, broker, &moves).await?;
+        options.execute(cx, &admin, &plan).await?;
         let dirs = log_dirs::read(&admin, broker).await?;
         let source = log_dirs::find(&dirs, &path)?;
-        moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+        let moves = log_dirs::plan(&dirs, source, None, |_| true)?;
+        plan = Approved::without_review(DirMoves { broker, moves });
 
-        if moves.is_empty() && source.is_cordoned {
+        if plan.moves.is_empty() && source.is_cordoned {
             break;
         }
 
@@ -109,48 +109,38 @@ pub(super) async fn move_replicas(args: MoveArgs, cx: &Context) -> Result<()> {
         moves.extend(log_dirs::plan(&dirs, source, Some(target), is_selected)?);
     }
 
-    if options.confirm(cx, &moves, format!("Move {} to {to}?", plural(moves.len(), "replica")))? {
-        options.execute(cx, &admin, broker, &moves).await?;
+    let question = format!("Move {} to {to}?", plural(moves.len(), "replica"));
+    if let Some(plan) = options.approve(cx, DirMoves { broker, moves }, question).await? {
+        options.execute(cx, &admin, &plan).await?;
     }
 
     Ok(())
 }
 
 impl Options {
-    fn confirm(self, cx: &Context, moves: &[DirMove], question: String) -> Result<bool> {
+    async fn approve(self, cx: &Context, plan: DirMoves, question: String) -> Result<Option<Approved<DirMoves>>> {
+        let moves = &plan.moves;
         let rows = moves
             .iter()
             .map(|it| [(&it.topic).into(), it.partition.into(), (&it.to).into(), Cell::bytes(it.size_bytes)]);
         let table = Table::new(["TOPIC", "PARTITION", "TO", "SIZE"], rows);
         cx.print(&Report::new("LogDirMove", moves).table(table).if_empty("There are no replicas to move."))?;
-        self.confirm.ask(cx, question)
+        self.confirm.approve(cx, plan, &mut cx.admin().await?, question).await
     }
 
-    async fn execute(self, cx: &Context, admin: &Admin, broker: i32, moves: &[DirMove]) -> Result<()> {
-        if moves.is_empty() {
+    async fn execute(self, cx: &Context, admin: &Admin, plan: &Approved<DirMoves>) -> Result<()> {
+        if plan.moves.is_empty() {
             return Ok(());
         }
 
-        let resource = ConfigResource::Broker(NodeId::new(broker));
-        let set_throttle = async |rate: Option<u64>| {
-            admin.alter_configs(&resource, &[(THROTTLE.to_owned(), rate.map(|it| it.to_string()))]).await
-        };
         if self.throttle.is_some() {
-            set_throttle(self.throttle).await?;
+            plan.throttle(admin, self.throttle).await?;
         }
-
-        let mut by_target = BTreeMap::<&str, Vec<TopicPartition>>::new();
-        for dir_move in moves {
-            by_target.entry(&dir_move.to).or_default().push(dir_move.topic_partition());
-        }
-
-        for (path, partitions) in by_target {
-            admin.alter_replica_log_dirs(NodeId::new(broker), path, &partitions).await?;
-        }
+        plan.apply(admin).await?;
 
         let interrupt = cx.catch_interrupt("the moves continue");
         let result = tokio::select! {
-            result = follow(cx, admin, broker, moves) => result,
+            result = follow(cx, admin, plan.broker, &plan.moves) => result,
             signal = interrupt.wait() => {
                 cx.note("The moves continue. Run the command again to wait for them.");
                 return Err(signal.into());
@@ -158,7 +148,7 @@ impl Options {
         };
 
         if self.throttle.is_some() {
-            set_throttle(None).await?;
+            plan.throttle(admin, None).await?;
         }
 
         result

@@ -5,8 +5,10 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use ottla_client::admin::Election;
 use ottla_client::{Admin, NodeId};
-use ottla_operations::elections::{self, LeaderChange};
+use ottla_operations::changes::{Elections, MaintenanceSwitch};
+use ottla_operations::elections;
 use ottla_operations::maintenance::Maintenance;
+use ottla_operations::plan::Approved;
 use ottla_operations::shell::Command;
 
 use crate::confirm::DryRun;
@@ -61,7 +63,7 @@ pub(super) async fn run(args: MaintenanceArgs, cx: &Context) -> Result<()> {
 
 async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &Context) -> Result<()> {
     let id = args.broker;
-    state.set(admin, true).await?;
+    switch(admin, &state, true).await?;
 
     if args.no_wait {
         return cx.print(&report(&Maintenance { is_active: true, ..state }));
@@ -78,7 +80,7 @@ async fn begin(args: &MaintenanceArgs, admin: &Admin, state: Maintenance, cx: &C
     if !args.force
         && let Err(error) = state.check_start()
     {
-        state.set(admin, false).await?;
+        switch(admin, &state, false).await?;
         return Err(error.into());
     }
 
@@ -101,17 +103,20 @@ async fn end(args: &MaintenanceArgs, admin: &Admin, mut state: Maintenance, cx: 
         state = wait(cx, admin, id, pending).await?;
     }
 
-    state.set(admin, false).await?;
+    switch(admin, &state, false).await?;
 
     let metadata = admin.metadata_with_hidden_topics().await?;
     let is_own = |name: &_| metadata.partition(name).is_some_and(|it| it.replicas.first() == Some(&NodeId::new(id)));
     let changes = elections::plan(&metadata, Election::Preferred, is_own).items;
-    let results =
-        elections::run(admin, Election::Preferred, changes.iter().map(LeaderChange::topic_partition).collect());
+    let results = Approved::without_review(Elections { election: Election::Preferred, changes }).apply(admin);
     state.leaders += results.await.values().filter(|it| it.is_ok()).count();
 
     let text = format!("{} {id} has left maintenance.", noun(&state));
     cx.print(&report(&Maintenance { is_active: false, ..state }).text(text))
+}
+
+async fn switch(admin: &Admin, state: &Maintenance, is_active: bool) -> Result<()> {
+    Ok(Approved::without_review(MaintenanceSwitch { state: state.clone(), is_active }).apply(admin).await?)
 }
 
 const fn noun(state: &Maintenance) -> &'static str {

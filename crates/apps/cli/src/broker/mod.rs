@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use ottla_operations::brokers::{self, BrokerCondition, BrokerSummary, Restriction};
-use ottla_operations::log_dirs::{ALL_LOG_DIRS, cordon};
+use ottla_operations::changes::Cordon;
+use ottla_operations::log_dirs::ALL_LOG_DIRS;
+use ottla_operations::plan::Approved;
 use ottla_operations::reassign::Plan;
 
 use crate::context::Context;
@@ -78,15 +80,17 @@ async fn drain(DrainArgs { brokers, execution }: DrainArgs, cx: &Context) -> Res
     cx.print(&if plan.moves.is_empty() { report.text("There are no replicas to move.") } else { report })?;
 
     let question = format!("Cordon the brokers, and reassign {}?", plural(plan.moves.len(), "partition"));
-    let is_confirmed =
-        if plan.moves.is_empty() { !execution.is_dry_run() } else { execution.confirm.ask(cx, question)? };
-    if !is_confirmed {
-        return Ok(());
-    }
+    let mut admin = cx.admin().await?;
+    let approved = if plan.moves.is_empty() {
+        (!execution.is_dry_run()).then(|| Approved::without_review(plan))
+    } else {
+        execution.confirm.approve(cx, plan, &mut admin, question).await?
+    };
+    let Some(plan) = approved else { return Ok(()) };
 
-    let admin = cx.admin().await?;
     for broker in admin.brokers().await?.iter().map(|it| it.id.get()).filter(|id| brokers.contains(id)) {
-        if let Err(error) = cordon(&admin, broker, ALL_LOG_DIRS, true).await {
+        let cordon = Approved::without_review(Cordon { broker, path: ALL_LOG_DIRS.to_owned() });
+        if let Err(error) = cordon.apply(&admin).await {
             cx.warn(format!("cannot cordon broker {broker}, so it can get new replicas: {error}"));
         }
     }

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use ottla_operations::removal::{self, Removal};
+use ottla_operations::changes::RemovalCancellation;
+use ottla_operations::plan::Approved;
+use ottla_operations::removal::Removal;
 use ottla_operations::shell::Command;
 
 use crate::context::Context;
@@ -30,16 +32,16 @@ pub(super) struct RemoveArgs {
 }
 
 pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     if cancel {
-        if !execution.confirm.dry_run.stops(cx) {
-            removal::cancel(&admin, broker).await?;
+        if let Some(plan) = execution.confirm.dry_run.approve(cx, RemovalCancellation(broker)) {
+            plan.apply(&admin).await?;
             cx.note(format!("Broker {broker} accepts new replicas again. Moves that have started continue."));
         }
         return Ok(());
     }
 
-    let Some(mut removal) = read(cx, broker).await? else {
+    let Some(removal) = read(cx, broker).await? else {
         cx.warn(format!("broker {broker} is not in the cluster, so there is nothing to remove"));
         return Ok(());
     };
@@ -49,16 +51,15 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
     cx.print(&report.with_warnings(&removal.warnings))?;
 
     let noun = if removal.controller_directory.is_some() { "controller" } else { "broker" };
-    if !execution.confirm.ask(cx, format!("Remove {noun} {broker} from the cluster?"))? {
-        return Ok(());
-    }
+    let question = format!("Remove {noun} {broker} from the cluster?");
+    let Some(mut removal) = execution.confirm.approve(cx, removal, &mut admin, question).await? else { return Ok(()) };
 
     removal.begin(&admin).await.map_err(|error| Error::from(error).context("cannot cordon the broker"))?;
     let remove = cx.command_line(&Command::new("broker remove").arg(broker));
     let resume = |error: Error| error.hint(format!("run `{remove}` again to continue"));
     for _ in 0..MAX_ROUNDS {
         if !removal.plan.moves.is_empty() {
-            execution.execute(cx, &removal.plan).await.map_err(resume)?;
+            execution.execute(cx, &removal.moves()).await.map_err(resume)?;
         }
 
         if !execution.waits() && !removal.is_empty() {
@@ -72,7 +73,8 @@ pub(super) async fn run(RemoveArgs { broker, cancel, execution }: RemoveArgs, cx
         tokio::time::sleep(ROUND_PAUSE).await;
 
         let Some(remaining) = read(cx, broker).await.map_err(resume)? else { return Ok(()) };
-        removal = remaining;
+        // The user has confirmed the whole removal, however many rounds it takes.
+        removal = Approved::without_review(remaining);
 
         if removal.is_empty() {
             let _progress = cx.progress("Removing", None);

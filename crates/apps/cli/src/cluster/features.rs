@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use ottla_client::admin::{Feature, FeatureUpdate};
+use ottla_operations::changes::FeatureEdit;
 use ottla_operations::shell;
 use ottla_operations::voters::DYNAMIC_QUORUM_WARNING;
 use serde_json::json;
@@ -110,17 +111,20 @@ async fn update(
         return Ok(());
     }
 
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let failed = |error: ottla_client::Error| {
         let is_rejected = error.code() == Some(ottla_client::ErrorCode::InvalidUpdateVersion);
         let error = Error::from(error).context("cannot change the feature levels");
         if is_rejected { error.with_exit(Exit::Conflict) } else { error }
     };
-    admin.update_features(&updates, true).await.map_err(failed)?;
+    let count = plural(updates.len(), "feature");
+    let plan = FeatureEdit { updates, before: features.clone() };
+    plan.validate(&admin).await.map_err(failed)?;
 
-    if confirm.ask(cx, format!("Change {}? Not every change can be undone.", plural(updates.len(), "feature")))? {
-        admin.update_features(&updates, false).await.map_err(failed)?;
-        cx.note(format!("Changed {}.", plural(updates.len(), "feature")));
+    let question = format!("Change {count}? Not every change can be undone.");
+    if let Some(plan) = confirm.approve(cx, plan, &mut admin, question).await? {
+        plan.apply(&admin).await.map_err(failed)?;
+        cx.note(format!("Changed {count}."));
     }
 
     Ok(())

@@ -16,7 +16,7 @@ pub(super) struct HealArgs {
 }
 
 pub(super) async fn run(HealArgs { execution }: HealArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let recommendation = {
         let _progress = cx.progress("Planning", None);
         Recommendation::read(&admin, &admin).await?
@@ -34,10 +34,9 @@ pub(super) async fn run(HealArgs { execution }: HealArgs, cx: &Context) -> Resul
     }
 
     cx.print(&report.text(format!("The plan is to {}.", recommendation.summary().join(", and to "))))?;
-    if !execution.confirm.ask(cx, "Apply the plan?")? {
-        return Ok(());
-    }
+    let approved = execution.confirm.approve(cx, recommendation, &mut admin, "Apply the plan?").await?;
+    let Some(approved) = approved else { return Ok(()) };
 
-    recommendation.replace_voter(&admin).await?;
-    if plan.moves.is_empty() { Ok(()) } else { execution.execute(cx, plan).await }
+    approved.replace_voter(&admin).await?;
+    if approved.plan.moves.is_empty() { Ok(()) } else { execution.execute(cx, &approved.moves()).await }
 }

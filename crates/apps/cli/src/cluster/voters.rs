@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use ottla_client::admin::ControllerListener;
+use ottla_operations::changes::{VoterAddition, VoterRemoval};
 use ottla_operations::voters;
 use serde_json::json;
 
@@ -44,7 +45,7 @@ enum Command {
 }
 
 pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let quorum = admin.describe_quorum().await?;
     let count = quorum.voters.len();
     match args.command {
@@ -54,9 +55,9 @@ pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
             }
 
             cx.print(&report(node, count, count + 1))?;
-            if !dry_run.stops(cx) {
+            if let Some(plan) = dry_run.approve(cx, VoterAddition { node, listener }) {
                 let _progress = cx.progress("Adding", None);
-                voters::add(&admin, node, listener.as_ref()).await?;
+                plan.apply(&admin).await?;
                 cx.note(format!("Added voter {node}."));
             }
         }
@@ -66,9 +67,10 @@ pub(super) async fn run(args: VoterArgs, cx: &Context) -> Result<()> {
             }
 
             cx.print(&report(node, count, count - 1))?;
-            if confirm.ask(cx, format!("Remove voter {node}?"))? {
+            let question = format!("Remove voter {node}?");
+            if let Some(plan) = confirm.approve(cx, VoterRemoval { node, quorum }, &mut admin, question).await? {
                 let _progress = cx.progress("Removing", None);
-                voters::remove(&admin, node).await?;
+                plan.apply(&admin).await?;
                 cx.note(format!("Removed voter {node}."));
             }
         }

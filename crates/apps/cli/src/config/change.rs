@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Args;
 use futures_util::future::join;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_operations::changes::ConfigEdit;
 use ottla_operations::configs::{ConfigChange, find_entry};
 use ottla_operations::impact::Impact;
+use ottla_operations::plan::Approved;
 use ottla_operations::responsive::missing_controller;
 use ottla_operations::shell::Command;
 use ottla_protocol::config::Cost;
@@ -121,7 +123,7 @@ async fn apply(
     options: Options,
 ) -> Result<()> {
     let keys: Vec<_> = values.keys().cloned().collect();
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let values = Vec::from_iter(values);
     let entries = describe(cx, &admin, resource, &keys).await?;
 
@@ -143,12 +145,12 @@ async fn apply(
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
     let report = Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows));
 
-    let effective = ConfigChange::plan(&admin, resource, &entries, &values).await?;
-    if options.confirm.dry_run.is_set() || effective.iter().any(ConfigChange::is_destructive) {
+    let plan = Box::pin(ConfigEdit::plan(&admin, resource.clone(), &entries, values.clone())).await?;
+    let report = report.with_warnings(&plan.warnings);
+    if options.confirm.dry_run.is_set() || plan.changes.iter().any(ConfigChange::is_destructive) {
         let (responsive, forwarder) = cx.responsive_admins().await?;
         let (validation, impact) =
-            join(forwarder.validate_configs(resource, &values), Impact::of_configs(&responsive, resource, &effective))
-                .await;
+            join(plan.validate(&forwarder), Impact::of_configs(&responsive, resource, &plan.changes)).await;
 
         // Without a controller the plan is still known. The change itself is validated when it is applied.
         let unchecked = validation.err().map(|error| missing_controller(&forwarder, &error).ok_or(error));
@@ -161,13 +163,11 @@ async fn apply(
             None => {}
         }
 
-        if !options.confirm.ask(cx, question(resource, &effective))? {
-            return Ok(());
-        }
-
-        admin.alter_configs(resource, &values).await.map_err(explain)?;
+        let question = question(resource, &plan.changes);
+        let Some(plan) = options.confirm.approve(cx, plan, &mut admin, question).await? else { return Ok(()) };
+        plan.apply(&admin).await.map_err(explain)?;
     } else {
-        admin.alter_configs(resource, &values).await.map_err(explain)?;
+        Approved::without_review(plan).apply(&admin).await.map_err(explain)?;
         cx.print(&report)?;
     }
 

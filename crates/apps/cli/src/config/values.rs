@@ -22,9 +22,12 @@ pub fn parse_setting(text: &str) -> Result<(String, String), String> {
 /// Shows a value, followed by its equivalent in a larger unit if it is a time or a size.
 pub(crate) fn readable(key: &str, value: Option<&str>) -> Cell {
     // Do not convert `i64::MAX`, which means "never" or "unlimited".
-    let number = value.and_then(|value| value.parse().ok()).filter(|it| (1000..i64::MAX.unsigned_abs()).contains(it));
+    let number = value.and_then(|value| value.parse().ok()).filter(|it| *it < i64::MAX.unsigned_abs());
     match (key.rsplit('.').next(), number) {
-        (Some("ms"), Some(ms)) => Cell::from(value).annotated(&format_duration(Duration::from_millis(ms))),
+        // A short retention is spelled out too, because it is usually a number of days that lacks its unit.
+        (Some("ms"), Some(ms)) if ms >= 1000 || key.ends_with("retention.ms") => {
+            Cell::from(value).annotated(&format_duration(Duration::from_millis(ms)))
+        }
         (Some("bytes"), Some(bytes @ 1024..)) => Cell::from(value).annotated(&format_bytes(bytes)),
         _ => value.into(),
     }

@@ -8,8 +8,11 @@ use ottla_access::Principal;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramMechanism;
 use ottla_client::Producer;
-use ottla_operations::access::AdminFiles;
+use ottla_operations::access::{AdminFiles, Caller};
 use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
+use ottla_operations::hold;
+use ottla_operations::plan::Approved;
+use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 
 use crate::confirm::Confirm;
 use crate::connection::{ClientKind, connector};
@@ -67,10 +70,7 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
     if contents.needs_registry(&scopes) {
         registry = Some(endpoints.add_registry(args.registry, cx).await?);
     }
-    let mut caller = crate::lockout::caller(cx).await?;
-    if let Some(super_users) = args.super_users {
-        caller.add_super_users(super_users);
-    }
+    let caller = read_caller(args.super_users.as_ref(), cx).await?;
     cx.note(format!("Comparing the file with {endpoints}, as {}.", caller.principal));
 
     let passwords = if args.reset_passwords { Passwords::Replace } else { compare_passwords(cx)? };
@@ -97,13 +97,21 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
         return Ok(());
     }
 
+    let plan = if needs_confirmation && args.confirm.is_interactive() {
+        target.set_caller(read_caller(args.super_users.as_ref(), cx).await?);
+        let mut current = Box::pin(contents.plan(&mut target, &scopes, &passwords)).await?;
+        Approved::after_review::<Error>(plan, &mut current).await?
+    } else {
+        Approved::without_review(plan)
+    };
+
     let mut admin_login = None;
     if let Some(password) = plan.new_password_of(AdminFiles::USER) {
         admin_login = crate::user::admin_files(AdminFiles::USER, cx).await?.map(|files| (files, password));
     }
 
     let progress = cx.progress("Applying", Some(plan.step_count() as u64));
-    plan.execute(&mut target, |done| progress.set_position(done)).await?;
+    plan.apply(&mut target, |done| progress.set_position(done)).await?;
     drop(progress);
     cx.note(format!("Made {changes}."));
 
@@ -111,6 +119,14 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
         files.update(&password).iter().for_each(|message| cx.warn(message));
     }
     Ok(())
+}
+
+async fn read_caller(super_users: Option<&BTreeSet<Principal>>, cx: &Context) -> Result<Caller> {
+    let mut caller = crate::lockout::caller(cx).await?;
+    if let Some(super_users) = super_users {
+        caller.add_super_users(super_users.clone());
+    }
+    Ok(caller)
 }
 
 /// Passwords can be compared only if the command itself logs in with SCRAM.
@@ -143,6 +159,10 @@ async fn report(plan: &Plan<'_>, cx: &Context) -> Result<Report> {
         .with_warnings(&plan.risks)
         .if_empty("The cluster matches the file.")
         .with_warnings(&plan.warnings);
+
+    let holds = plan.differences.iter().filter(|it| it.field.as_deref() == Some(HOLD_GROUPS));
+    let held = holds.flat_map(|it| hold::added_groups(it.old_value.as_deref(), it.new_value.as_deref())).collect();
+    report = report.with_warnings(hold::warn_of_missing_groups(&cx.admin().await?, held).await);
     if !plan.is_destructive() {
         return Ok(report);
     }

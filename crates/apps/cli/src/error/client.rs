@@ -3,6 +3,7 @@
 use ottla_client::{Admin, ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
 use ottla_operations::contents::{self, Cause};
 use ottla_operations::failure::{self, Failure, Rejection};
+use ottla_operations::plan::OutOfDate;
 use ottla_operations::responsive::missing_controller;
 use ottla_protocol::ErrorCode;
 
@@ -105,6 +106,12 @@ impl From<Rejection> for Error {
         error.0.hints = Vec::from_iter(hint);
         error.0.kafka = code;
         error
+    }
+}
+
+impl From<OutOfDate> for Error {
+    fn from(error: OutOfDate) -> Self {
+        Self::new(Exit::Conflict, error.to_string()).code("OUT_OF_DATE").hint("run the command again")
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{Admin, Offset, TopicPartition};
-use ottla_operations::groups;
+use ottla_operations::changes::OffsetDeletion;
+use ottla_operations::plan::Approved;
 
 use crate::error::{Error, Result};
 
@@ -39,7 +40,8 @@ pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>)
 
     let message =
         format!("Deleted the offsets of {}.", Vec::from_iter(selected.iter().map(ToString::to_string)).join(", "));
-    groups::delete_offsets(admin, id, &group, selected).await?;
+    let offsets = selected.into_iter().map(|partition| (partition, None)).collect();
+    Approved::without_review(OffsetDeletion { id: id.to_owned(), group, offsets }).apply(admin).await?;
     Ok(message)
 }
 

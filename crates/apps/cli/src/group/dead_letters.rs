@@ -4,13 +4,14 @@ use clap::{Args, Subcommand};
 use ottla_client::{ErrorCode, Producer};
 use ottla_operations::dead_letters::{DeadLetter, DeadLetters, Redriven, Selection, Status};
 use ottla_operations::failure;
+use ottla_operations::plan::Approved;
 use serde::Serialize;
 
 use super::explain_error;
 use crate::confirm::Confirm;
 use crate::connection::ClientKind;
 use crate::context::Context;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
 use crate::units::{format_time, parse_count, plural};
@@ -96,7 +97,7 @@ pub(super) async fn run(command: Command, cx: &Context) -> Result<()> {
             if let Some(position) = letter {
                 letters.choose(&position)?;
             }
-            redrive(&letters, confirm, cx).await
+            redrive(letters, confirm, cx).await
         }
     }
 }
@@ -115,14 +116,15 @@ async fn read(SelectionArgs { group, topic, all, limit }: SelectionArgs, cx: &Co
     }
 }
 
-async fn redrive(letters: &DeadLetters, confirm: Confirm, cx: &Context) -> Result<()> {
-    let report = report(letters, PREVIEW_ROWS);
-    let admin = cx.admin().await?;
+async fn redrive(letters: DeadLetters, confirm: Confirm, cx: &Context) -> Result<()> {
+    let report = report(&letters, PREVIEW_ROWS);
+    let mut admin = cx.admin().await?;
     if letters.items.is_empty() {
+        let report = report.with_warnings(&letters.omissions);
         if !confirm.dry_run.is_set() {
-            Box::pin(letters.pass_over_others(&admin)).await?;
+            Box::pin(Approved::without_review(letters).pass_over_others(&admin)).await?;
         }
-        return cx.print(&report.with_warnings(&letters.omissions));
+        return cx.print(&report);
     }
 
     let preview = Box::pin(letters.preview(&admin)).await?;
@@ -132,8 +134,10 @@ async fn redrive(letters: &DeadLetters, confirm: Confirm, cx: &Context) -> Resul
 
     let count = plural(letters.items.len(), "dead letter");
     if confirm.ask(cx, format!("Redrive {count} of group {}? Records cannot be recalled.", letters.group))? {
+        // Even with `--yes`, because reading the dead letters takes long enough for another redrive to run.
+        let letters = Approved::after_review::<Error>(letters, &mut admin).await?;
         let producer = Producer::builder("").set_all(cx.properties(ClientKind::Producer)?);
-        let Redriven { sent, skipped } = Box::pin(letters.redrive(&admin, producer)).await?;
+        let Redriven { sent, skipped } = Box::pin(letters.apply(&admin, producer)).await?;
         cx.note(format!("Sent {} back, and skipped {}.", plural(sent, "record"), plural(skipped, "dead letter")));
     }
 

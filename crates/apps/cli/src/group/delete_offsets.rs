@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use clap::Args;
 use ottla_client::admin::GroupType;
 use ottla_client::{ErrorCode, Offset};
+use ottla_operations::changes::OffsetDeletion;
 use ottla_operations::groups;
 use serde_json::json;
 
@@ -30,7 +31,7 @@ pub(super) struct DeleteOffsetsArgs {
 }
 
 pub(super) async fn run(args: DeleteOffsetsArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let id = &args.group;
     let described = groups::describe_each(&admin, [id.clone()]).await?.remove(id).expect("every id has a result");
     let group = match described {
@@ -66,8 +67,11 @@ pub(super) async fn run(args: DeleteOffsetsArgs, cx: &Context) -> Result<()> {
     cx.print(&Report::new("DeletedOffset", items).table(Table::new(["TOPIC", "PARTITION", "COMMITTED"], rows)))?;
 
     let count = plural(partitions.len(), "offset");
-    if args.confirm.ask(cx, format!("Permanently delete {count} of group {id}?"))? {
-        groups::delete_offsets(&admin, id, &group, partitions).await?;
+    let offsets = partitions.iter().map(|partition| (partition.clone(), offsets.get(partition))).collect();
+    let plan = OffsetDeletion { id: id.clone(), group, offsets };
+    let question = format!("Permanently delete {count} of group {id}?");
+    if let Some(plan) = args.confirm.approve(cx, plan, &mut admin, question).await? {
+        plan.apply(&admin).await?;
         cx.note(format!("Deleted {count}."));
     }
     Ok(())

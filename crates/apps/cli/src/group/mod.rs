@@ -13,6 +13,7 @@ use clap::{Args, Subcommand};
 use ottla_client::ErrorCode;
 use ottla_client::admin::GroupDescription;
 use ottla_health::own::OwnGroup;
+use ottla_operations::changes::GroupDeletion;
 use ottla_operations::groups;
 use serde_json::json;
 
@@ -111,7 +112,7 @@ const fn no_groups(is_complete: bool) -> &'static str {
 }
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let ids = BTreeSet::from_iter(args.groups);
     let mut types = Vec::new();
     for (id, group) in groups::describe_each(&admin, ids.clone()).await? {
@@ -121,8 +122,8 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         }
     }
 
-    let offsets = groups::offsets_of_each(&admin, types).await;
-    let topics = offsets.iter().map(|(id, offsets)| {
+    let plan = GroupDeletion::plan(&admin, types).await;
+    let topics = plan.offsets.iter().map(|(id, offsets)| {
         (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.partitions().map(|it| &*it.topic))))
     });
     let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
@@ -134,14 +135,10 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         }
     }
 
-    if !args
-        .confirm
-        .ask(cx, format!("Permanently delete {} with all committed offsets?", abbreviate(&Vec::from_iter(&ids))))?
-    {
-        return Ok(());
-    }
+    let question = format!("Permanently delete {} with all committed offsets?", abbreviate(&Vec::from_iter(&ids)));
+    let Some(plan) = args.confirm.approve(cx, plan, &mut admin, question).await? else { return Ok(()) };
 
-    let results = groups::delete(&admin, ids.into_iter().collect()).await;
+    let results = plan.apply(&admin).await;
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)
 }

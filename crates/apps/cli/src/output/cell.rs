@@ -83,6 +83,10 @@ impl Cell {
         Self { text: format!("{} ({remark})", self.text), ..self }
     }
 
+    pub(crate) fn text(&self) -> &str {
+        &self.text
+    }
+
     pub(crate) fn good(self) -> Self {
         Self { style: GOOD, ..self }
     }

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use clap::Args;
 use ottla_client::admin::Election;
 use ottla_operations::Listing;
-use ottla_operations::elections::{self, LeaderChange};
+use ottla_operations::changes::Elections;
+use ottla_operations::elections;
 
 use crate::confirm::Confirm;
 use crate::context::Context;
@@ -35,7 +36,7 @@ pub(super) struct ElectArgs {
 }
 
 pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let selected = match &args.topic {
         Some(name) => {
             Some(BTreeSet::from_iter(topic::select(&topic::find_with_hidden(cx, name).await?, &args.partitions)?))
@@ -56,14 +57,21 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let if_empty = if args.unclean { "No partition is offline." } else { "No leader to elect." };
     cx.print(&report.with_warnings(warnings).if_empty(if_empty))?;
 
+    if plan.is_empty() {
+        return Ok(());
+    }
+
     let count = plural(plan.len(), "leader");
-    let proceeds = match args.unclean {
-        _ if plan.is_empty() => false,
-        true => args.confirm.ask(cx, format!("Elect {count} from outside the ISR and risk data loss?"))?,
-        false => !args.confirm.dry_run.stops(cx),
+    let plan = Elections { election, changes: plan };
+    let approved = if args.unclean {
+        let question = format!("Elect {count} from outside the ISR and risk data loss?");
+        args.confirm.approve(cx, plan, &mut admin, question).await?
+    } else {
+        args.confirm.dry_run.approve(cx, plan)
     };
-    if proceeds {
-        let results = elections::run(&admin, election, plan.iter().map(LeaderChange::topic_partition).collect()).await;
+
+    if let Some(plan) = approved {
+        let results = plan.apply(&admin).await;
         all_succeeded("elect a leader for", "partition", results)?;
         cx.note(format!("Elected {count}."));
     }

@@ -4,9 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use ottla_client::Admin;
-use ottla_client::admin::Election;
-use ottla_operations::elections;
-use ottla_operations::reassign::throttle::delegate;
+use ottla_operations::plan::Approved;
 use ottla_operations::reassign::{Move, Plan, Progress};
 
 use super::throttle::{self, REMOVE_HINT, format_rate, parse_rate};
@@ -61,15 +59,16 @@ impl Execution {
     }
 
     /// Shows `plan`, asks for confirmation and executes it. `if_empty` is printed if the plan has no moves.
-    pub(crate) async fn run(self, cx: &Context, plan: &Plan, if_empty: &str) -> Result<()> {
-        let report = self.report(cx, plan).await?;
+    pub(crate) async fn run(self, cx: &Context, plan: Plan, if_empty: &str) -> Result<()> {
+        let report = self.report(cx, &plan).await?;
         if plan.moves.is_empty() {
             return cx.print(&report.text(if_empty));
         }
 
         cx.print(&report)?;
-        if self.confirm.ask(cx, format!("Reassign {}?", plural(plan.moves.len(), "partition")))? {
-            self.execute(cx, plan).await?;
+        let question = format!("Reassign {}?", plural(plan.moves.len(), "partition"));
+        if let Some(plan) = self.confirm.approve(cx, plan, &mut cx.admin().await?, question).await? {
+            self.execute(cx, &plan).await?;
         }
 
         Ok(())
@@ -86,30 +85,31 @@ impl Execution {
     }
 
     /// Starts the moves and, without `--no-wait`, follows them and elects their leaders.
-    pub(crate) async fn execute(self, cx: &Context, plan: &Plan) -> Result<()> {
-        let plan = throttled(plan, self.throttle);
-        self.start(cx, &plan).await?;
+    pub(crate) async fn execute(self, cx: &Context, plan: &Approved<Plan>) -> Result<()> {
+        let moves = throttled(plan, self.throttle).moves;
+        self.start(cx, plan, &moves).await?;
 
         if self.no_wait {
-            cx.note(format!("Started {}; {FOLLOW_HINT}.", plural(plan.moves.len(), "move")));
-            note_remaining_throttle(cx, &plan.moves);
+            cx.note(format!("Started {}; {FOLLOW_HINT}.", plural(moves.len(), "move")));
+            note_remaining_throttle(cx, &moves);
             return Ok(());
         }
 
-        follow(cx, &plan.moves).await?;
-        elect_leaders(cx, &plan.moves).await
+        follow(cx, &moves).await?;
+        elect_leaders(cx, plan).await
     }
 
-    async fn start(self, cx: &Context, plan: &Plan) -> Result<()> {
+    /// `moves` are those of the plan, with their throttle.
+    async fn start(self, cx: &Context, plan: &Approved<Plan>, moves: &[Move]) -> Result<()> {
         if let Some(bytes_per_second) = self.throttle {
-            throttle::set(cx, &plan.moves, bytes_per_second).await?;
+            throttle::set(cx, moves, bytes_per_second).await?;
         }
 
         let admin = cx.admin().await?;
-        let results = plan.start(&admin).await;
+        let results = plan.apply(&admin).await;
         if self.throttle.is_none()
             && self.default_throttle.is_some()
-            && let Err(error) = delegate(&admin, &plan.accepted(&results)).await
+            && let Err(error) = plan.delegate(&admin, &results).await
         {
             cx.warn(format!("the moves are not throttled: {error}"));
         }
@@ -119,14 +119,14 @@ impl Execution {
         };
 
         if self.throttle.is_some() {
-            throttle::remove_ended(cx, &plan.moves).await;
+            throttle::remove_ended(cx, moves).await;
         }
 
         if error.exit() != Exit::Partial {
             return Err(error);
         }
 
-        note_remaining_throttle(cx, &plan.moves);
+        note_remaining_throttle(cx, moves);
         Err(error.hint(format!("the other moves continue; {FOLLOW_HINT}")))
     }
 }
@@ -250,10 +250,8 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
     }
 }
 
-/// Elects the preferred leaders, because a reassignment keeps the old leader if it is still a replica.
-async fn elect_leaders(cx: &Context, moves: &[Move]) -> Result<()> {
-    let partitions = moves.iter().map(Move::topic_partition).collect();
-    let results = elections::run(&cx.admin().await?, Election::Preferred, partitions).await;
+async fn elect_leaders(cx: &Context, plan: &Approved<Plan>) -> Result<()> {
+    let results = plan.elect_leaders(&cx.admin().await?).await;
     if let Err(error) = all_succeeded("elect the preferred leader of", "partition", results) {
         cx.warn(format!("{error}; run `ottla partition elect` later"));
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use ottla_client::TopicPartition;
+use ottla_operations::changes::MoveCancellation;
 use ottla_operations::reassign::{Layout, Move, MoveStatus, Plan, PlanError};
 use ottla_operations::shell;
 
@@ -130,10 +131,11 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
 
             // Omit the brokers' loads, which would mislead because they count only the selected partitions.
             let plan = Plan { brokers: Vec::new(), ..plan };
-            args.execution.run(cx, &plan, "The partitions already have these replicas.").await?;
+            let undo = undo_command(&plan.moves);
+            args.execution.run(cx, plan, "The partitions already have these replicas.").await?;
 
             if !args.execution.is_dry_run()
-                && let Some(command) = undo_command(&plan.moves)
+                && let Some(command) = undo
             {
                 cx.note_undo(&command);
             }
@@ -143,11 +145,11 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
         Command::Replicate(args) => {
             let layout = read_layout(cx, partitions_of(cx, &args.topics).await?).await?;
             let plan = layout.plan_replication(args.replication_factor.into())?;
-            args.execution.run(cx, &plan, "The partitions already have enough replicas.").await
+            args.execution.run(cx, plan, "The partitions already have enough replicas.").await
         }
         Command::Balance(args) => {
             let plan = read_layout(cx, partitions_of(cx, &args.topics).await?).await?.plan_balance()?;
-            args.execution.run(cx, &plan, "The replicas and the preferred leaders are already balanced.").await
+            args.execution.run(cx, plan, "The replicas and the preferred leaders are already balanced.").await
         }
         Command::Elect(args) => elect::run(args, cx).await,
         Command::Status(args) => status(args, cx).await,
@@ -212,13 +214,16 @@ fn moves_report(moves: &[Move]) -> Report {
 }
 
 async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     let moves = running_moves(cx, &args.topics).await?;
     cx.print(&moves_report(&moves))?;
 
     let count = plural(moves.len(), "move");
-    if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
-        let results = admin.alter_partition_reassignments(moves.iter().map(|it| (it.topic_partition(), None))).await;
+    let question = format!("Cancel {count}, and discard what has been copied?");
+    if !moves.is_empty()
+        && let Some(plan) = args.confirm.approve(cx, MoveCancellation(moves.clone()), &mut admin, question).await?
+    {
+        let results = plan.apply(&admin).await;
         throttle::remove_ended(cx, &moves).await;
         all_succeeded("cancel", "move", results)?;
         cx.note(format!("Cancelled {count}."));

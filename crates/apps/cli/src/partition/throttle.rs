@@ -1,6 +1,8 @@
 //! `ottla partition throttle`, and the removal of throttles by the other commands.
 
 use clap::Args;
+use ottla_operations::changes::ThrottleEdit;
+use ottla_operations::plan::Approved;
 use ottla_operations::reassign::{Move, throttle};
 
 use super::{moves_report, running_moves};
@@ -61,7 +63,7 @@ async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
         topics = admin.metadata_with_hidden_topics().await?.topics.iter().map(|it| it.name.to_string()).collect();
     }
 
-    let removed = throttle::remove_all(&admin, &topics).await;
+    let removed = Approved::without_review(ThrottleEdit::Remove(topics)).apply(&admin).await;
     match removed.map_err(|error| Error::from(error).context("cannot remove the throttles"))? {
         0 => cx.note("There are no reassignment throttles to remove."),
         count => note_removed(cx, count),
@@ -72,7 +74,8 @@ async fn remove_all(cx: &Context, mut topics: Vec<String>) -> Result<()> {
 
 /// Throttles `moves`. On failure, removes the throttles again from the moves that are not running.
 pub(super) async fn set(cx: &Context, moves: &[Move], bytes_per_second: u64) -> Result<()> {
-    let result = throttle::set(&cx.admin().await?, moves, bytes_per_second).await;
+    let plan = Approved::without_review(ThrottleEdit::Set(moves.to_vec(), bytes_per_second));
+    let result = plan.apply(&cx.admin().await?).await.map(drop);
     if result.is_err() {
         remove_ended(cx, moves).await;
     }

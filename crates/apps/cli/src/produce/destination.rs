@@ -2,6 +2,8 @@
 
 use ottla_client::ErrorCode;
 use ottla_client::admin::{CreatedTopic, NewTopic};
+use ottla_operations::changes::TopicCreation;
+use ottla_operations::plan::Approved;
 use ottla_operations::shell::Command;
 
 use crate::context::Context;
@@ -49,7 +51,8 @@ impl Destination {
             topic = topic.partitions(last_partition.saturating_add(1));
         }
 
-        let created = unless_exists(name, cx.admin().await?.create_topic(topic).await)?;
+        let plan = Approved::without_review(TopicCreation::new(topic));
+        let created = unless_exists(name, plan.apply(&cx.admin().await?).await)?;
         let partition_count = topic::find(cx, name).await?.partitions.len();
         if created.is_some() {
             cx.note(format!("Created topic \"{name}\" with {}.", plural(partition_count, "partition")));

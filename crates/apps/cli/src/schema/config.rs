@@ -2,10 +2,11 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use ottla_operations::changes::SettingsEdit;
+use ottla_operations::plan::Approved;
 use ottla_operations::registry::{LEVELS, Registry, escape, if_found, unexpected_response};
 use serde::Serialize;
-use serde::de::IgnoredAny;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::context::Context;
 use crate::error::Result;
@@ -55,46 +56,18 @@ struct Setting {
 pub(super) async fn run(args: ConfigArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let scope = args.subject.as_deref().map(|subject| format!("/{}", escape(subject))).unwrap_or_default();
 
-    // A read-only scope rejects config changes. So set the mode last when entering read-only mode, and first otherwise.
-    let is_mode_last = args.mode.as_ref().is_some_and(|mode| mode.eq_ignore_ascii_case("readonly"));
-    if !is_mode_last {
-        change_mode(&args, &scope, registry).await.map_err(|error| error.context("cannot change the mode"))?;
-    }
-
-    change_level(&args, &scope, registry).await.map_err(|error| error.context("cannot change the level"))?;
-    if is_mode_last {
-        change_mode(&args, &scope, registry).await.map_err(|error| error.context("cannot change the mode"))?;
-    }
+    let ConfigArgs { subject, compatibility: level, mode, force, reset } = args;
+    let edit = SettingsEdit { subject: subject.clone(), level, mode, force, reset, previewed: None };
+    Approved::without_review(edit).apply(registry).await?;
 
     let mut settings = Vec::new();
     for (name, path, field) in [("compatibility", "/config", "compatibilityLevel"), ("mode", "/mode", "mode")] {
         let (value, source) = read(path, &scope, field, registry).await?;
-        settings.push(Setting { subject: args.subject.clone(), name, value, source });
+        settings.push(Setting { subject: subject.clone(), name, value, source });
     }
 
     let rows = settings.iter().map(|it| [Cell::from(it.name), Cell::from(&it.value), Cell::from(it.source)]);
     cx.print(&Report::new("SchemaSetting", &settings).table(Table::new(["SETTING", "VALUE", "SOURCE"], rows)))
-}
-
-async fn change_mode(args: &ConfigArgs, scope: &str, registry: &mut Registry) -> Result<()> {
-    // Reset the global mode by setting it to its default, because not every registry can delete it.
-    let default = (args.reset && scope.is_empty()).then_some("readwrite");
-    if let Some(mode) = args.mode.as_deref().or(default) {
-        let path = format!("/mode{scope}?force={}", args.force);
-        registry.put::<IgnoredAny>(&path, &json!({ "mode": mode.to_uppercase() })).await?;
-    } else if args.reset {
-        if_found(registry.delete::<IgnoredAny>(&format!("/mode{scope}")).await)?;
-    }
-    Ok(())
-}
-
-async fn change_level(args: &ConfigArgs, scope: &str, registry: &mut Registry) -> Result<()> {
-    if let Some(level) = &args.compatibility {
-        registry.set_compatibility(args.subject.as_deref(), level).await?;
-    } else if args.reset {
-        if_found(registry.delete::<IgnoredAny>(&format!("/config{scope}")).await)?;
-    }
-    Ok(())
 }
 
 /// Returns the value that is in effect, and its source.

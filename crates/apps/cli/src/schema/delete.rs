@@ -42,9 +42,9 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     } else {
         format!("Delete {deletion}?")
     };
-    if args.confirm.ask(cx, question)? {
-        deletion.execute(registry).await?;
-        cx.note(format!("Deleted {deletion}."));
+    if let Some(deletion) = args.confirm.approve(cx, deletion, registry, question).await? {
+        deletion.apply(registry).await?;
+        cx.note(format!("Deleted {}.", *deletion));
     }
 
     Ok(())

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use ottla_operations::changes::NewVersion;
+use ottla_operations::plan::Approved;
 use ottla_operations::registry::{
     Definition, ErrorKind, Incompatibility, Normalize, Registry, SubjectVersion, Verdict, if_found,
 };
@@ -76,6 +78,10 @@ struct Checked<'a> {
 
 pub(super) async fn register(args: RegisterArgs, registry: &mut Registry, cx: &Context) -> Result<()> {
     let (schema, normalize) = args.candidate.load(registry).await?;
+    if args.subject.trim() != args.subject {
+        cx.warn(format!("the subject \"{}\" starts or ends with a space, which is part of its name", args.subject));
+    }
+
     let id = register_or_explain(&args.subject, &schema, normalize, registry, cx).await?;
     // Look the schema up after registering it, because older registries return only the id.
     let entry = registry.look_up(&args.subject, &schema, normalize).await;
@@ -109,7 +115,8 @@ pub(crate) async fn register_or_explain(
     registry: &mut Registry,
     cx: &Context,
 ) -> Result<i32> {
-    let rejection = match registry.register(subject, schema, normalize).await {
+    let plan = NewVersion { subject: subject.to_owned(), schema: schema.clone(), normalize, previewed: None };
+    let rejection = match Approved::without_review(plan).apply(registry).await {
         Err(error) if error.kind == ErrorKind::Incompatible => Error::from(error),
         result => return Ok(result?),
     };

@@ -1,17 +1,21 @@
 //! `ottla topic create`, `delete` and `add-partitions`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use clap::{ArgGroup, Args, value_parser};
-use ottla_client::admin::NewTopic;
+use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
+use ottla_operations::changes::{PartitionAddition, TopicCreation, TopicDeletion};
+use ottla_operations::hold;
 use ottla_operations::impact::Impact;
+use ottla_operations::plan::Approved;
 use ottla_operations::restores::{HIDDEN_TOPIC_HINT, restore_id};
 use ottla_operations::topics::{self, TopicDetails};
 use ottla_operations::undo::{Undo, undo_command};
+use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 use serde_json::json;
 
-use crate::config::parse_setting;
+use crate::config::{parse_setting, readable};
 use crate::confirm::{Confirm, DryRun};
 use crate::connection::ClientKind;
 use crate::context::Context;
@@ -21,9 +25,6 @@ use crate::impact::with_impact;
 use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::plural;
-
-/// The number of topics that share one timeout. Their undo commands are printed before the next ones are deleted.
-const TOPICS_PER_DELETION: usize = 100;
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -84,12 +85,16 @@ pub(super) struct AddPartitionsArgs {
 pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let name = &args.topic;
-    let mut topic = args.settings.into_iter().fold(NewTopic::new(name), |topic, (key, value)| topic.config(key, value));
+    let mut topic = args.settings.iter().fold(NewTopic::new(name), |topic, (key, value)| topic.config(key, value));
     topic = args.partitions.into_iter().fold(topic, NewTopic::partitions);
     topic = args.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
 
-    let result =
-        if args.dry_run.is_set() { admin.validate_topic(topic).await } else { admin.create_topic(topic).await };
+    let mut plan = TopicCreation::new(topic);
+    let result = if args.dry_run.is_set() {
+        plan.preview(&admin).await
+    } else {
+        Approved::without_review(plan).apply(&admin).await
+    };
     let created = match result {
         Ok(created) => created,
         Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => {
@@ -123,7 +128,12 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
     let shape = partitions.zip(replication_factor).map(|(partitions, replicas)| {
         format!(" with {} and replication factor {replicas}", plural(partitions, "partition"))
     });
-    cx.print(&Report::new("CreatedTopic", [item]).text(format!("{verb} topic {name}{}.", shape.unwrap_or_default())))?;
+    let settings = args.settings.iter().map(|(key, value)| format!("  {key}={}", readable(key, Some(value)).text()));
+    let lines = [format!("{verb} topic {name}{}.", shape.unwrap_or_default())].into_iter().chain(settings);
+
+    let held = args.settings.iter().rfind(|(key, _)| key == HOLD_GROUPS).map(|(_, groups)| groups.as_str());
+    let warnings = hold::warn_of_missing_groups(&admin, hold::added_groups(None, held)).await;
+    cx.print(&Report::new("CreatedTopic", [item]).lines(lines).with_warnings(warnings))?;
     args.dry_run.stops(cx);
     Ok(())
 }
@@ -132,15 +142,15 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (responsive, forwarder) = cx.responsive_admins().await?;
     let mut visible = Vec::new();
     let mut found = Vec::new();
-    let mut ids = BTreeMap::new();
+    let mut hidden = Vec::new();
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
-            Ok(topic) => {
-                ids.extend(topic.id.map(|id| (name.as_str(), id)));
-                visible.push(topic);
-            }
+            Ok(topic) => visible.push(topic),
             Err(error) if error.exit() == Exit::NotFound => match describe_unfinished(cx, name).await? {
-                Some(details) => found.push(details),
+                Some((topic, details)) => {
+                    hidden.push(topic);
+                    found.push(details);
+                }
                 None if args.if_exists => {}
                 None => return Err(error),
             },
@@ -149,7 +159,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     }
 
     if !visible.is_empty() {
-        found.extend(topics::describe_each(&responsive, Some(&forwarder), visible).await);
+        found.extend(topics::describe_each(&responsive, Some(&forwarder), visible.clone()).await);
     }
     found.sort_by(|a, b| a.summary.name.cmp(&b.summary.name));
 
@@ -167,41 +177,42 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     }
 
     cx.print(&with_impact(report, &Impact::of_deletion(&responsive, &names).await?))?;
-    if !args.confirm.ask(cx, format!("Delete {} with all records?", abbreviate(&names)))? {
-        return Ok(());
-    }
 
-    let admin = cx.admin().await?;
-    let may_have_backup = Undo::read(&responsive).await != Undo::Impossible;
-    let mut results = Vec::new();
-    for names in names.chunks(TOPICS_PER_DELETION) {
-        let outcomes = admin.delete_topics(names.iter().map(ToString::to_string).collect()).await;
-        for (name, _) in outcomes.iter().filter(|(_, result)| result.is_ok()) {
-            cx.note(format!("Deleted topic {name}."));
-            if may_have_backup && let Some(id) = ids.get(name.as_str()) {
-                let flags = cx.connection_args().restore_flags(cx.connection()?);
-                cx.note(format!("To undo: {}", undo_command(name, &id.to_string()).render(&flags)));
-            }
+    let mut admin = cx.admin().await?;
+    let plan = TopicDeletion { topics: [visible, hidden.clone()].concat(), undo: Undo::read(&responsive).await };
+    let question = format!("Delete {} with all records?", abbreviate(&names));
+    let Some(plan) = args.confirm.approve(cx, plan, &mut admin, question).await? else { return Ok(()) };
+
+    let may_have_backup = plan.undo != Undo::Impossible;
+    let flags = cx.connection_args().restore_flags(cx.connection()?);
+    let note_deletion = |topic: &TopicDescription| {
+        cx.note(format!("Deleted topic {}.", topic.name));
+        if may_have_backup
+            && !hidden.contains(topic)
+            && let Some(id) = topic.id
+        {
+            cx.note(format!("To undo: {}", undo_command(&topic.name, &id.to_string()).render(&flags)));
         }
+    };
 
-        results.extend(outcomes);
-    }
-
+    let results = plan.apply(&admin, note_deletion).await;
     all_succeeded("delete", "topic", results)
 }
 
 /// Describes a topic that is hidden because its restore is unfinished.
-async fn describe_unfinished(cx: &Context, name: &str) -> Result<Option<TopicDetails>> {
+async fn describe_unfinished(cx: &Context, name: &str) -> Result<Option<(TopicDescription, TopicDetails)>> {
     // For a user who may not read its configs, the topic stays hidden.
     let Ok(Some(id)) = restore_id(&cx.admin().await?, name).await else { return Ok(None) };
     cx.note(format!("The topic {name} is hidden, because its restore or its mirror is unfinished."));
     let admin = Admin::builder("").set_all(cx.properties(ClientKind::Admin)?).client_id(id).build()?;
-    Ok(Some(topics::describe(&admin, None, admin.describe_topic(name).await?).await))
+    let topic = admin.describe_topic(name).await?;
+    Ok(Some((topic.clone(), topics::describe(&admin, None, topic).await)))
 }
 
 pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Result<()> {
     let name = &args.topic;
-    let current = i32::try_from(super::find_external(cx, name).await?.partitions.len()).unwrap_or(i32::MAX);
+    let topic = super::find_external(cx, name).await?;
+    let current = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     let total = args.total.unwrap_or_else(|| current.saturating_add(args.add.unwrap_or(0)));
     let report = Report::new(
         "AddedPartitions",
@@ -220,8 +231,10 @@ pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Res
                 their old ones.";
     cx.print(&report.lines([&format!("Topic {has_now}, and will have {total}."), risk]))?;
 
-    if args.confirm.ask(cx, format!("Add {}?", plural(total - current, "partition")))? {
-        let result = cx.admin().await?.create_partitions(name, total).await;
+    let mut admin = cx.admin().await?;
+    let question = format!("Add {}?", plural(total - current, "partition"));
+    if let Some(plan) = args.confirm.approve(cx, PartitionAddition { topic, total }, &mut admin, question).await? {
+        let result = plan.apply(&admin).await;
         result.map_err(|error| Error::from(error).context(format!("cannot add partitions to topic \"{name}\"")))?;
         cx.note(format!("Added {}.", plural(total - current, "partition")));
     }

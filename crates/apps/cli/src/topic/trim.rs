@@ -1,10 +1,11 @@
 //! `ottla topic trim`.
 
 use clap::Args;
+use ottla_operations::changes::RecordDeletion;
 use ottla_operations::cleanup_policy::check_trimmable;
 use ottla_operations::impact::Impact;
 use ottla_operations::positions::{explain_position, locate_all};
-use ottla_operations::seek::{Trim, plan_trim, trim};
+use ottla_operations::seek::{Trim, plan_trim};
 use serde::Serialize;
 
 use crate::confirm::Confirm;
@@ -50,7 +51,8 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
         return Err(error.hint("--before -100 keeps the last 100 records, and --before @latest keeps none"));
     }
 
-    let partitions = super::select(&super::find_external(cx, &args.topic).await?, &args.partitions)?;
+    let topic = super::find_external(cx, &args.topic).await?;
+    let partitions = super::select(&topic, &args.partitions)?;
     check_trimmable(&cx.responsive_admin().await?, &args.topic).await?;
 
     let progress = cx.progress("Reading offsets", None);
@@ -74,11 +76,12 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
     }
 
     let records = format!("{} of topic {}", up_to_records(total), args.topic);
-    if !args.confirm.ask(cx, format!("Permanently delete {records}?"))? {
-        return Ok(());
-    }
+    let mut admin = cx.admin().await?;
+    let plan = RecordDeletion { topic, trims: plan };
+    let question = format!("Permanently delete {records}?");
+    let Some(plan) = args.confirm.approve(cx, plan, &mut admin, question).await? else { return Ok(()) };
 
-    all_succeeded("trim", "partition", trim(&cx.admin().await?, &plan).await)?;
+    all_succeeded("trim", "partition", plan.apply(&admin).await)?;
     match impact.freed {
         Some(freed) => cx.note(format!("Deleted {records}. {}", freed.describe())),
         None => cx.note(format!("Deleted {records}.")),

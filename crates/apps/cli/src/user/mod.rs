@@ -7,6 +7,8 @@ use ottla_access::Principal;
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
 use ottla_operations::access::{AdminFiles, check_new_user, check_user_deletion, logs_in_with_password_of};
+use ottla_operations::changes::{PasswordChange, UserDeletion};
+use ottla_operations::plan::Approved;
 use ottla_operations::shell;
 use serde::Serialize;
 
@@ -106,9 +108,9 @@ async fn create(args: &CredentialArgs, cx: &Context) -> Result<()> {
         cx.warn("a name with a colon cannot log in to the console or the schema registry");
     }
 
-    let defaults = Vec::from_iter(ScramMechanism::ALL.iter().map(|it| (*it, *ITERATIONS.start())));
+    let user = ScramUser { name: name.clone(), credentials: Vec::new() };
     let files = admin_files(name, cx).await?;
-    set_password(args, &defaults, format!("Created user \"{name}\"."), files, cx).await
+    set_password(args, user, format!("Created user \"{name}\"."), files, cx).await
 }
 
 async fn change_password(args: &CredentialArgs, cx: &Context) -> Result<()> {
@@ -123,7 +125,7 @@ async fn change_password(args: &CredentialArgs, cx: &Context) -> Result<()> {
     // The generated settings use only this mechanism.
     let files = if is_kept(&ScramMechanism::Sha512) { None } else { admin_files(&user.name, cx).await? };
     let is_own_unsaved = files.is_none() && logs_in_with_password_of(&cx.admin().await?, &user.name);
-    set_password(args, &user.credentials, format!("Changed the password of \"{}\".", user.name), files, cx).await?;
+    set_password(args, user.clone(), format!("Changed the password of \"{}\".", user.name), files, cx).await?;
 
     if is_own_unsaved {
         cx.warn("this command logs in as that user, so put the new password into its profile or its --config file");
@@ -141,10 +143,10 @@ pub(crate) async fn admin_files(user: &str, cx: &Context) -> Result<Option<Admin
     Ok(AdminFiles::find(&cx.admin().await?, user, truststore.map(String::as_str)).await)
 }
 
-/// Sets the password, also in `files`. The mechanisms and the iterations come from `args`, or else from `defaults`.
+/// Sets the password, also in `files`. The mechanisms and the iterations come from `args`, or else from `user`.
 async fn set_password(
     args: &CredentialArgs,
-    defaults: &[(ScramMechanism, u32)],
+    user: ScramUser,
     summary: String,
     files: Option<AdminFiles>,
     cx: &Context,
@@ -152,13 +154,17 @@ async fn set_password(
     let name = &args.name;
     let mut mechanisms = args.mechanism.clone();
     if mechanisms.is_empty() {
-        mechanisms.extend(defaults.iter().map(|(mechanism, _)| *mechanism));
+        mechanisms.extend(user.credentials.iter().map(|(mechanism, _)| *mechanism));
+    }
+    if mechanisms.is_empty() {
+        mechanisms.extend(ScramMechanism::ALL);
     }
 
-    let iterations = args.iterations.or_else(|| defaults.iter().map(|(_, iterations)| *iterations).max());
+    let iterations = args.iterations.or_else(|| user.credentials.iter().map(|(_, iterations)| *iterations).max());
     let iterations = iterations.unwrap_or_else(|| *ITERATIONS.start());
     let password = args.password.obtain(cx).await?;
-    let result = cx.admin().await?.set_password(name, &mechanisms, &password, iterations).await;
+    let plan = Approved::without_review(PasswordChange { user, mechanisms: mechanisms.clone(), iterations });
+    let result = plan.apply(&cx.admin().await?, &password).await;
     result.map_err(|error| Error::from(error).context(format!("cannot set the password of \"{name}\"")))?;
     for message in files.map(|files| files.update(&password)).unwrap_or_default() {
         cx.warn(message);
@@ -177,7 +183,7 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let user = find(cx, name).await?;
     let principal = Principal::user(name);
     let caller = crate::lockout::caller(cx).await?;
-    let admin = cx.admin().await?;
+    let mut admin = cx.admin().await?;
     check_user_deletion(&admin, &caller, name).map_err(Error::lockout)?;
 
     let mut acls = caller.acls().unwrap_or_default();
@@ -189,14 +195,10 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
         format!("a new user with this name would inherit {count}; to remove them: {remove}")
     });
     cx.print(&report(std::slice::from_ref(&user)).with_warnings(remaining))?;
-    if !confirm.ask(cx, format!("Delete user {name}?"))? {
-        return Ok(());
-    }
 
-    for (mechanism, _) in &user.credentials {
-        let failed = |error| Error::from(error).context(format!("cannot delete {mechanism} of user \"{name}\""));
-        admin.delete_credential(name, *mechanism).await.map_err(failed)?;
-    }
+    let question = format!("Delete user {name}?");
+    let Some(plan) = confirm.approve(cx, UserDeletion(user), &mut admin, question).await? else { return Ok(()) };
+    plan.apply(&admin).await.map_err(|error| Error::from(error).context(format!("cannot delete user \"{name}\"")))?;
     cx.note(format!("Deleted user \"{name}\"."));
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::admin::{GroupType, OffsetSpec, Results, TopicDescription};
+use ottla_client::admin::{GroupDescription, GroupType, OffsetSpec, Results, TopicDescription};
 use ottla_client::{Admin, IsolationLevel, Offset, TopicPartition};
 
 use super::topics::require_same_topics;
@@ -145,6 +145,40 @@ impl Approved<GroupDeletion> {
     pub async fn apply(self, admin: &Admin) -> Results<String, ()> {
         let ids = self.0.groups.into_iter().map(|(id, _)| id).collect();
         groups::delete(admin, ids).await
+    }
+}
+
+/// Deletes a group's offsets in some partitions. A share group loses its state in their whole topics.
+#[derive(Debug)]
+pub struct OffsetDeletion {
+    /// The group id.
+    pub id: String,
+    /// The group.
+    pub group: GroupDescription,
+    /// The offsets that it loses.
+    pub offsets: BTreeMap<TopicPartition, Option<Offset>>,
+}
+
+impl ChangePlan for OffsetDeletion {
+    type Client = Admin;
+    type Error = Error;
+
+    async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
+        let current = groups::offsets(admin, &self.id, self.group.group_type).await?;
+        let is_same = self.offsets.iter().all(|(partition, offset)| current.get(partition) == *offset);
+        facts.require(is_same, || offsets_have_changed(&self.id));
+        Ok(())
+    }
+}
+
+impl Approved<OffsetDeletion> {
+    /// Deletes the offsets.
+    ///
+    /// # Errors
+    /// Fails if a member subscribes to one of the topics, or if a share group has members.
+    pub async fn apply(self, admin: &Admin) -> ottla_client::Result<()> {
+        let Self(OffsetDeletion { id, group, offsets }) = self;
+        groups::delete_offsets(admin, &id, &group, offsets.into_keys().collect()).await
     }
 }
 

@@ -15,10 +15,12 @@ mod topics;
 mod transactions;
 
 pub use self::access::{AclEdit, PasswordChange, QuotaEdit, UserDeletion};
-pub use self::cluster::{ConnectorAction, MaintenanceSwitch};
+pub use self::cluster::{
+    BackupWork, ConnectorAction, FeatureEdit, MaintenanceSwitch, RemovalCancellation, VoterAddition, VoterRemoval,
+};
 pub use self::configs::ConfigEdit;
-pub use self::groups::{GroupDeletion, GroupSeeks, OffsetReset};
-pub use self::partitions::Elections;
+pub use self::groups::{GroupDeletion, GroupSeeks, OffsetDeletion, OffsetReset};
+pub use self::partitions::{Cordon, DirMoves, Elections, MoveCancellation, ThrottleEdit};
 pub use self::records::{NewRecord, RecordDeletion, RecordSend};
 pub use self::sample::SampleRemoval;
 pub use self::schemas::{NewVersion, SettingsEdit, SubjectState};

@@ -8,6 +8,7 @@ use ottla_client::access::acl::Acl;
 use ottla_client::access::quota::{QuotaEntity, QuotaKey};
 use ottla_client::admin::{ConfigResource, NewTopic, ScramUser};
 use ottla_client::{Admin, Builder, Producer, ProducerConfig};
+use ottla_protocol::ids::TopicId;
 use serde::Serialize;
 
 use super::error::{Error, Result};
@@ -22,6 +23,7 @@ use crate::acls::exactly;
 use crate::configs::ConfigChange;
 use crate::failure::Failure;
 use crate::impact::Impact;
+use crate::plan::{Approved, ChangePlan, Facts};
 use crate::registry::{Deletion, Registry};
 
 /// Bounds the time between two reports of progress, because each password takes milliseconds to hash.
@@ -63,7 +65,7 @@ pub(super) struct Step<'a> {
 }
 
 /// One line of the diff.
-#[derive(Debug, Serialize)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Difference {
     /// The kind of thing, such as `topic`.
     pub kind: &'static str,
@@ -94,6 +96,7 @@ pub struct Plan<'a> {
     pub(super) encoders: Encoders,
     /// The topic configs whose default the plan changes, with their new values.
     pub(super) new_defaults: Vec<(String, String)>,
+    pub(super) deleted_topic_ids: Vec<Option<TopicId>>,
     declared: BTreeSet<String>,
 }
 
@@ -107,6 +110,11 @@ impl Target {
         let has_records = file.topics.iter().flatten().any(|topic| !topic.records.is_empty());
         let producer = has_records.then(|| producer.set("allow.auto.create.topics", "false").build()).transpose()?;
         Ok(Self { admin, registry, producer, caller: None })
+    }
+
+    /// Makes the next plan check the permissions of `caller`.
+    pub fn set_caller(&mut self, caller: Caller) {
+        self.caller = Some(caller);
     }
 
     pub(super) fn registry(&mut self) -> Result<&mut Registry> {
@@ -135,6 +143,7 @@ impl<'a> Plan<'a> {
             caller,
             encoders: Encoders::new(),
             new_defaults: Vec::new(),
+            deleted_topic_ids: Vec::new(),
             declared: BTreeSet::new(),
         }
     }
@@ -180,7 +189,7 @@ impl<'a> Plan<'a> {
         self.path.parent().unwrap_or(self.path).join(path)
     }
 
-    /// Returns the number of steps that [`Self::execute`] takes.
+    /// Returns the number of steps that the plan takes.
     #[must_use]
     pub const fn step_count(&self) -> usize {
         self.steps.len()
@@ -217,12 +226,7 @@ impl<'a> Plan<'a> {
         Ok(impacts)
     }
 
-    /// Makes the changes, and stops after the first request that fails. `on_progress` receives the number of completed
-    /// steps.
-    ///
-    /// # Errors
-    /// Names the line of the first change that failed.
-    pub async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
+    pub(super) async fn execute(mut self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
         let steps = std::mem::take(&mut self.steps);
         let mut done = 0;
         for batch in self.batches(&steps) {
@@ -297,6 +301,35 @@ impl<'a> Plan<'a> {
                     if effects.iter().any(ConfigChange::is_destructive))
         };
         self.differences.iter().any(|it| it.new_value.is_none()) || self.steps.iter().any(is_final)
+    }
+}
+
+impl ChangePlan for Plan<'_> {
+    /// A new plan for the same file, which has read all facts again.
+    type Client = Self;
+    type Error = Error;
+
+    async fn check_facts(&self, current: &mut Self, facts: &mut Facts) -> Result<()> {
+        let remaining = BTreeSet::from_iter(&current.differences);
+        for difference @ Difference { kind, name, .. } in &self.differences {
+            facts.require(remaining.contains(difference), || format!("{kind} {name} has changed"));
+        }
+
+        let are_same_topics = self.deleted_topic_ids.iter().all(|id| current.deleted_topic_ids.contains(id));
+        facts.require(are_same_topics, || "a topic to delete has been re-created".to_owned());
+        facts.require(current.risks.iter().all(|risk| self.risks.contains(risk)), || "it has new risks".to_owned());
+        current.check_access()
+    }
+}
+
+impl Approved<Plan<'_>> {
+    /// Makes the changes, and stops after the first request that fails. `on_progress` receives the number of completed
+    /// steps.
+    ///
+    /// # Errors
+    /// Names the line of the first change that failed.
+    pub async fn apply(self, target: &mut Target, on_progress: impl Fn(u64)) -> Result<()> {
+        self.0.execute(target, on_progress).await
     }
 }
 

@@ -92,6 +92,7 @@ impl<'a> Plan<'a> {
             if scopes.contains(Kind::Topics, &topic.name) {
                 self.show("topic", &topic.name, None, [Some(plural(topic.partitions.len(), "partition")), None]);
                 let task = format!("delete the topic \"{}\"", topic.name);
+                self.deleted_topic_ids.push(topic.id);
                 self.push(None, task, Action::DeleteTopic(topic.name.to_string()));
             }
         }

@@ -57,22 +57,7 @@ impl Approved<DeadLetters> {
     /// Fails like [`DeadLetters::preview`]. If it fails after sending records, the error says how many the next redrive
     /// repeats.
     pub async fn apply(self, admin: &Admin, producer: ProducerBuilder) -> Result<Redriven, Error> {
-        self.redrive(admin, producer).await
-    }
-}
-
-impl DeadLetters {
-    /// Sends the records to the partitions that they came from, and marks all the dead letters as handled.
-    ///
-    /// # Errors
-    /// Fails like [`Self::preview`], or if another redrive has run since the read. If it fails after sending records,
-    /// the error says how many the next redrive repeats.
-    pub async fn redrive(&self, admin: &Admin, producer: ProducerBuilder) -> Result<Redriven, Error> {
         self.check(admin).await?;
-        if read_progress(admin, &self.group, &self.topic).await? != self.handled {
-            let rejection = Rejection::new(Failure::Conflict, "another redrive has run meanwhile; nothing was sent");
-            return Err(rejection.hint("run the redrive again").into());
-        }
 
         // The topic's own limit decides whether a record is too large. A dead letter is handled only once its record
         // is as durable as the original.
@@ -127,7 +112,9 @@ impl DeadLetters {
         let has_advanced = self.ends.iter().any(|(index, end)| end > self.handled.get(index).unwrap_or(&0));
         if has_advanced && self.writer == Writer::Broker { self.commit(admin, 0).await } else { Ok(()) }
     }
+}
 
+impl DeadLetters {
     pub(super) async fn check(&self, admin: &Admin) -> Result<(), Error> {
         if let Some(why) = self.warnings.first() {
             return Err(Rejection::new(Failure::Other, "cannot send the dead letters back").why(why).into());

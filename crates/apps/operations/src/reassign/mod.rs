@@ -1,7 +1,7 @@
 //! Moves replicas between brokers.
 //!
 //! [`Layout::read`] takes a snapshot of the cluster, from which [`Layout::plan_move`], [`Layout::plan_drain`] and
-//! [`Layout::plan_balance`] compute a [`Plan`] without I/O. [`Plan::start`] hands the moves to the controller, which
+//! [`Layout::plan_balance`] compute a [`Plan`] without I/O. The approved plan hands the moves to the controller, which
 //! executes them whether or not the client stays connected, and [`Progress::read`] follows them. [`throttle`] limits
 //! their rate.
 
@@ -13,7 +13,7 @@ mod progress;
 mod status;
 pub mod throttle;
 
-use ottla_client::admin::Results;
+use ottla_client::admin::{Election, Results};
 use ottla_client::{Admin, NodeId, TopicPartition};
 
 pub use ottla_protocol::extension::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
@@ -26,30 +26,8 @@ pub(crate) use self::layout::{disk_of, name_of, partition_state};
 pub use self::plan::{BrokerLoad, Move, Plan, PlanError};
 pub use self::progress::Progress;
 pub use self::status::MoveStatus;
-use crate::ids;
 use crate::plan::{Approved, ChangePlan, Facts};
-
-impl Plan {
-    /// Starts all moves, and returns for each whether the controller accepted it. Their throttle, if any, must be set
-    /// first, with [`throttle::set`].
-    pub async fn start(&self, admin: &Admin) -> Results<TopicPartition, ()> {
-        let target = |it: &Move| (it.topic_partition(), Some(it.to.iter().copied().map(NodeId::new).collect()));
-        let targets = Vec::from_iter(self.moves.iter().map(target));
-
-        // Right after a move, a broker's metadata can still list both the old and the new replicas.
-        if self.moves.iter().all(|it| it.from.len() == it.to.len()) {
-            admin.alter_partition_reassignments_keeping_replication_factor(targets).await
-        } else {
-            admin.alter_partition_reassignments(targets).await
-        }
-    }
-
-    /// Returns the moves that have started, given the `results` of [`Self::start`].
-    #[must_use]
-    pub fn accepted(&self, results: &Results<TopicPartition, ()>) -> Vec<Move> {
-        self.moves.iter().filter(|it| results.get(&it.topic_partition()).is_some_and(Result::is_ok)).cloned().collect()
-    }
-}
+use crate::{elections, ids};
 
 impl ChangePlan for Plan {
     type Client = Admin;
@@ -76,9 +54,18 @@ impl ChangePlan for Plan {
 }
 
 impl Approved<Plan> {
-    /// Starts all moves, and returns for each whether the controller accepted it.
+    /// Starts all moves, and returns for each whether the controller accepted it. Their throttle, if any, must be set
+    /// first.
     pub async fn apply(&self, admin: &Admin) -> Results<TopicPartition, ()> {
-        self.start(admin).await
+        let target = |it: &Move| (it.topic_partition(), Some(it.to.iter().copied().map(NodeId::new).collect()));
+        let targets = Vec::from_iter(self.moves.iter().map(target));
+
+        // Right after a move, a broker's metadata can still list both the old and the new replicas.
+        if self.moves.iter().all(|it| it.from.len() == it.to.len()) {
+            admin.alter_partition_reassignments_keeping_replication_factor(targets).await
+        } else {
+            admin.alter_partition_reassignments(targets).await
+        }
     }
 
     /// Lets a controller that runs Ottla throttle the moves that have started, given the `results` of [`Self::apply`].
@@ -86,6 +73,14 @@ impl Approved<Plan> {
     /// # Errors
     /// Fails if a config cannot be changed. Some changes may have been made.
     pub async fn delegate(&self, admin: &Admin, results: &Results<TopicPartition, ()>) -> ottla_client::Result<()> {
-        throttle::delegate(admin, &self.accepted(results)).await
+        let has_started = |it: &&Move| results.get(&it.topic_partition()).is_some_and(Result::is_ok);
+        let started = Vec::from_iter(self.moves.iter().filter(has_started).cloned());
+        throttle::delegate(admin, &started).await
+    }
+
+    /// Elects the preferred leaders once the moves are complete, because a move keeps a leader that is still a replica.
+    pub async fn elect_leaders(&self, admin: &Admin) -> Results<TopicPartition, ()> {
+        let partitions = self.moves.iter().map(Move::topic_partition).collect();
+        elections::run(admin, Election::Preferred, partitions).await
     }
 }

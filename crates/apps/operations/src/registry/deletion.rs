@@ -49,7 +49,7 @@ impl Deletion {
     }
 
     /// Deletes the versions.
-    pub async fn execute(&self, registry: &mut Registry) -> Result<()> {
+    pub(crate) async fn execute(&self, registry: &mut Registry) -> Result<()> {
         // Send the version number, because `latest` may mean another version by the time of the request.
         let version = self.name.version.and(self.versions.first()).map(|number| format!("/versions/{number}"));
         let path = format!("/subjects/{}{}", escape(&self.name.subject), version.unwrap_or_default());

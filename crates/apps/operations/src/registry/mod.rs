@@ -168,7 +168,7 @@ impl Registry {
     }
 
     /// Registers a schema, unless the subject already has it, and returns its id.
-    pub async fn register(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<i32> {
+    pub(crate) async fn register(&mut self, subject: &str, schema: &Definition, normalize: Normalize) -> Result<i32> {
         #[derive(Deserialize)]
         struct Registered {
             id: i32,
@@ -221,7 +221,7 @@ impl Registry {
     }
 
     /// Sets the compatibility level of a subject, or the global one. `level` is one of [`LEVELS`], in any case.
-    pub async fn set_compatibility(&mut self, subject: Option<&str>, level: &str) -> Result<()> {
+    pub(crate) async fn set_compatibility(&mut self, subject: Option<&str>, level: &str) -> Result<()> {
         let path = format!("/config{}", subject.map(|subject| format!("/{}", escape(subject))).unwrap_or_default());
         self.put::<de::IgnoredAny>(&path, &json!({ "compatibility": level.to_uppercase() })).await.map(drop)
     }
@@ -232,12 +232,12 @@ impl Registry {
     }
 
     /// Sends a PUT request.
-    pub async fn put<T: DeserializeOwned>(&mut self, path: &str, body: &serde_json::Value) -> Result<T> {
+    pub(crate) async fn put<T: DeserializeOwned>(&mut self, path: &str, body: &serde_json::Value) -> Result<T> {
         self.call(Method::PUT, path, body.to_string().into()).await
     }
 
     /// Sends a DELETE request, which is never repeated once it may have been executed.
-    pub async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
+    pub(crate) async fn delete<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
         self.call(Method::DELETE, path, Bytes::new()).await
     }
 

@@ -12,7 +12,7 @@ use crate::harness::Signal;
 use crate::testkit::{Cluster, Process, TEST_TIMEOUT, TempDir, command, exit, open_terminal, wait_until};
 
 /// A command whose input and output are a pseudo-terminal.
-struct Terminal {
+pub(crate) struct Terminal {
     process: Process,
     keyboard: File,
     output: Receiver<Vec<u8>>,
@@ -21,7 +21,7 @@ struct Terminal {
 }
 
 impl Terminal {
-    fn spawn(cluster: &Cluster, args: &[&str], variables: &[(&str, &str)]) -> Self {
+    pub(crate) fn spawn(cluster: &Cluster, args: &[&str], variables: &[(&str, &str)]) -> Self {
         let mut command = command(args);
         command.env("OTTLA_BOOTSTRAP", cluster.bootstrap()).env("TERM", "xterm").envs(variables.iter().copied());
         Self::run(command)
@@ -51,10 +51,16 @@ impl Terminal {
         received != Err(RecvTimeoutError::Disconnected)
     }
 
-    fn wait_for(&mut self, text: &str) {
+    pub(crate) fn wait_for(&mut self, text: &str) {
         while !self.screen.contains(text) {
             assert!(self.read(), "the command did not print {text:?}: {:?}", self.screen);
         }
+    }
+
+    /// Replies to the prompt, and continues like [`Self::finish`].
+    pub(crate) fn reply(mut self, reply: &str, code: i32) -> String {
+        writeln!(self.keyboard, "{reply}").unwrap();
+        self.finish(code)
     }
 
     /// Asserts that the command exits with `code`, and returns all its output.
@@ -89,8 +95,7 @@ fn terminal_shows_colours_progress_and_prompts() {
     for (reply, code) in [("n", exit::UNSAFE), ("y", exit::SUCCESS)] {
         let mut delete = Terminal::spawn(&cluster, &["topic", "delete", &topic], &[]);
         delete.wait_for("[y/N] ");
-        writeln!(delete.keyboard, "{reply}").unwrap();
-        delete.finish(code);
+        delete.reply(reply, code);
     }
     wait_until(|| cluster.ottla(&["topic", "describe", &topic]).code == exit::NOT_FOUND);
 }

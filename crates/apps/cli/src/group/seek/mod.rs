@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
 use ottla_client::{Offset, TopicPartition};
+use ottla_operations::changes::{GroupSeeks, OffsetReset};
 use ottla_operations::failure;
-use ottla_operations::seek::{
-    Destination, Seek, commit_each, commit_removing_members, is_group_active, offsets_to_copy, plan_seeks,
-};
+use ottla_operations::plan::Approved;
+use ottla_operations::seek::{Destination, Seek, is_group_active, offsets_to_copy};
 use ottla_operations::shell::Command;
 
-use self::preview::{GroupPlan, preview};
+use self::preview::preview;
 use self::selection::{Groups, Scope};
 use super::explain_error;
 use crate::confirm::Confirm;
@@ -83,15 +83,15 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         groups.require_empty(&selections, args.confirm.dry_run.is_set())?;
     }
 
+    let mut admin = cx.admin().await?;
     let progress = cx.progress("Reading offsets", None);
-    let seeks =
-        Box::pin(plan_seeks(&cx.admin().await?, &selections, &destination)).await.map_err(topic::lookup_error)?;
+    let mut reset = Box::pin(OffsetReset::plan(&admin, selections, &destination)).await.map_err(topic::lookup_error)?;
+    reset.removes_members = args.remove_members;
     drop(progress);
 
-    let plans = selections.into_iter().zip(seeks).map(|(selection, seeks)| GroupPlan { group: selection.group, seeks });
-    let mut plans = Vec::from_iter(plans);
+    let plans = &mut reset.groups;
     let is_one_group = args.groups.len() == 1;
-    cx.print(&preview(&plans, args.to, is_one_group).with_warnings(groups.warnings))?;
+    cx.print(&preview(plans, args.to, is_one_group).with_warnings(groups.warnings))?;
     if plans.is_empty() {
         return Ok(());
     }
@@ -105,28 +105,18 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     let count = plans.iter().flat_map(|plan| &plan.seeks).filter_map(Seek::change).count();
     let names = abbreviate(&Vec::from_iter(plans.iter().map(|plan| &plan.group)));
     let noun = if plans.len() == 1 { "group" } else { "the groups" };
-    if !args.confirm.ask(cx, format!("Move {} of {noun} {names}?", plural(count, "offset")))? {
-        return Ok(());
-    }
-    Box::pin(apply(&plans, &args, cx)).await
+    let question = format!("Move {} of {noun} {names}?", plural(count, "offset"));
+    let Some(reset) = args.confirm.approve(cx, reset, &mut admin, question).await? else { return Ok(()) };
+    Box::pin(apply(reset, &args, cx)).await
 }
 
-/// Commits the plans. A failure does not stop the other groups, and each group that has moved gets its undo command.
-async fn apply(plans: &[GroupPlan], args: &SeekArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
-    let mut commits = Vec::new();
-    if args.remove_members {
-        for GroupPlan { group, seeks } in plans {
-            commits.push(commit_removing_members(&admin, group, seeks).await);
-        }
-    } else {
-        let plans = Vec::from_iter(plans.iter().map(|plan| (plan.group.as_str(), plan.seeks.as_slice())));
-        commits.extend(commit_each(&admin, &plans).await.into_iter().map(Ok));
-    }
+/// Commits the offsets. Each group that has moved gets its undo command.
+async fn apply(reset: Approved<OffsetReset>, args: &SeekArgs, cx: &Context) -> Result<()> {
+    let commits = reset.apply(&cx.admin().await?).await;
 
     let mut outcomes = Vec::new();
     let mut undo_commands = Vec::new();
-    for (GroupPlan { group, seeks }, committed) in plans.iter().zip(commits) {
+    for (GroupSeeks { group, seeks, .. }, committed) in reset.groups.iter().zip(commits) {
         let name = |partition: TopicPartition| {
             if args.groups.len() == 1 { partition.to_string() } else { format!("{partition} of {group}") }
         };

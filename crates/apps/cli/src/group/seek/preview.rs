@@ -1,16 +1,12 @@
 //! Shows the plan of a seek.
 
+use ottla_operations::changes::GroupSeeks;
 use ottla_operations::positions::explain_position;
 use ottla_operations::seek::Seek;
 use serde::Serialize;
 
 use crate::output::{Cell, Report, Table};
 use crate::units::{Position, plural, up_to_records};
-
-pub(super) struct GroupPlan {
-    pub(super) group: String,
-    pub(super) seeks: Vec<Seek>,
-}
 
 #[derive(Serialize)]
 struct Item<'a> {
@@ -22,10 +18,10 @@ struct Item<'a> {
 }
 
 /// `is_one_group` is whether the user has named exactly one group, so that the table needs no column for it.
-pub(super) fn preview(plans: &[GroupPlan], to: Option<Position>, is_one_group: bool) -> Report {
+pub(super) fn preview(plans: &[GroupSeeks], to: Option<Position>, is_one_group: bool) -> Report {
     let time_ms = to.and_then(Position::time_ms);
     let mut items = Vec::new();
-    for GroupPlan { group, seeks } in plans {
+    for GroupSeeks { group, seeks, .. } in plans {
         items.extend(seeks.iter().map(|seek| Item { group, seek, time_ms }));
     }
 

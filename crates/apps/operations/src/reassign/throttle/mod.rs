@@ -4,7 +4,7 @@
 //! throttled replicas, and each broker has one rate for sending and one for fetching. All throttled moves on a broker
 //! share its rates. The cluster never removes these configs by itself.
 //!
-//! The lists are written first and removed last, so that [`remove_all`] finds whatever an interrupted call left behind.
+//! The lists are written first and removed last, so that `remove_all` finds whatever an interrupted call left behind.
 //! Brokers that are down are skipped, because a broker's configs are changed through that broker.
 
 mod lists;
@@ -27,7 +27,7 @@ const CONCURRENT_CHANGES: usize = 32;
 ///
 /// # Errors
 /// Fails if a config cannot be read or changed. Some changes may have been made.
-pub async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result<()> {
+pub(crate) async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result<()> {
     let copying = Vec::from_iter(moves.iter().filter(|it| it.copies_data()));
     let mut lists = read_lists(admin, copying.iter().map(|it| &*it.topic)).await?;
     apply(admin, lists.replace(&copying, Side::brokers)).await?;
@@ -39,7 +39,7 @@ pub async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) -> Result
 ///
 /// # Errors
 /// Fails if a config cannot be changed. Some changes may have been made.
-pub async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
+pub(crate) async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
     let mut by_topic = BTreeMap::<&str, Vec<String>>::new();
     for planned in moves.iter().filter(|it| it.copies_data()) {
         by_topic.entry(&planned.topic).or_default().push(planned.partition.to_string());
@@ -72,7 +72,7 @@ pub async fn remove_ended(admin: &Admin, moves: &[Move]) -> Result<usize> {
 ///
 /// # Errors
 /// Fails if a config cannot be read or changed. Some changes may have been made.
-pub async fn remove_all(admin: &Admin, topics: &[String]) -> Result<usize> {
+pub(crate) async fn remove_all(admin: &Admin, topics: &[String]) -> Result<usize> {
     let mut others = Move::list(admin).await?;
     others.retain(|other| !topics.iter().any(|topic| **topic == *other.topic));
     let mut lists = read_lists(admin, topics.iter().map(String::as_str)).await?;

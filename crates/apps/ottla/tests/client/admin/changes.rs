@@ -9,7 +9,15 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::{Running, unique};
-use crate::testkit::{CSRF, Cluster, Console, wait_until};
+use crate::terminal::Terminal;
+use crate::testkit::{CSRF, Cluster, Console, HelpPage, TempDir, exit, wait_until};
+
+/// The commands that work on files, on the object store or through `ottla-mirror`, and have their own checks.
+const WITHOUT_PLAN: [&str; 7] =
+    ["backup delete", "backup reset", "log repair", "mirror delete", "mirror promote", "recover", "restore"];
+
+/// The commands that prompt only with a backup, a second disk or a dead broker.
+const UNREACHABLE: [&str; 4] = ["backup purge", "broker empty-dir", "broker move-dir", "partition elect"];
 
 /// Nodes with an authorizer, on which a transaction can hang.
 fn start_cluster(count: u16) -> Cluster {
@@ -93,13 +101,16 @@ fn start_worker() -> SocketAddr {
 struct Coverage {
     outdated: BTreeSet<&'static str>,
     applied: BTreeSet<&'static str>,
+    prompted: BTreeSet<&'static str>,
 }
 
-/// Makes changes as the dialogs do.
+/// Makes changes as the dialogs and the prompts do.
 struct Dialogs<'a> {
     cluster: &'a Cluster,
     console: Console,
     coverage: &'a mut Coverage,
+    /// The commands that wait for a reply.
+    prompts: Vec<Terminal>,
     _process: Running,
 }
 
@@ -107,7 +118,35 @@ impl<'a> Dialogs<'a> {
     fn open(cluster: &'a Cluster, coverage: &'a mut Coverage) -> Self {
         let worker = format!("http://{}", start_worker());
         let mut process = cluster.spawn(&["console", "--listen", "127.0.0.1:0", "--connect", &worker]);
-        Self { cluster, console: Console::at_url(&process.read_line()), coverage, _process: process }
+        Self {
+            cluster,
+            console: Console::at_url(&process.read_line()),
+            coverage,
+            prompts: Vec::new(),
+            _process: process,
+        }
+    }
+
+    fn prompt(&self, line: &str) -> Terminal {
+        let registry = self.cluster.registry().unwrap();
+        let mut terminal =
+            Terminal::spawn(self.cluster, &Vec::from_iter(line.split_whitespace()), &[("OTTLA_REGISTRY", &registry)]);
+        terminal.wait_for("[y/N] ");
+        terminal
+    }
+
+    /// Leaves a command at its prompt. The next alteration must make its plan out of date.
+    fn ask(&mut self, command: &'static str, args: &str) {
+        self.prompts.push(self.prompt(&format!("{command} {args}")));
+        self.coverage.prompted.insert(command);
+    }
+
+    #[track_caller]
+    fn assert_prompts_are_outdated(&mut self) {
+        for terminal in self.prompts.drain(..) {
+            let screen = terminal.reply("y", exit::CONFLICT);
+            assert!(screen.contains("out of date"), "{screen}");
+        }
     }
 
     /// Returns the path that confirms the preview, and its result.
@@ -127,6 +166,7 @@ impl<'a> Dialogs<'a> {
         let (status, response) = self.console.send(&confirmation, &[CSRF], Some(body));
         assert!(status == 412 && response.to_string().contains(reason), "{path}: {status} {response}");
         self.coverage.outdated.insert(path);
+        self.assert_prompts_are_outdated();
     }
 
     #[track_caller]
@@ -188,21 +228,41 @@ impl<'a> Dialogs<'a> {
 
         let cluster = self.cluster;
         let trim = json!({ "name": "t", "before": "latest" });
+        self.ask("topic trim", "t --before @latest");
         self.assert_outdated("topics/trim", &trim, &recreate, "re-created");
         self.assert_applied_despite("topics/trim", &trim, || cluster.change(&["produce t kept"]));
         assert_eq!(cluster.partitions("t", "offsets"), json!([1]));
 
         let retention = json!({ "kind": "topic", "name": "t", "changes": { "retention.ms": "1h" } });
+        self.ask("config set", "--topic t retention.ms=1h");
         self.assert_outdated("configs/alter", &retention, &["config set --topic t retention.ms=30d"], "retention.ms");
         let hold = "config set --topic t ottla.retention.hold.groups=audit";
+        self.ask("config unset", "--topic t retention.ms");
         self.assert_outdated("configs/alter", &retention, &[hold], "ottla.retention.hold.groups");
         self.assert_applied_despite("configs/alter", &retention, || {
             cluster.change(&["config set --topic t flush.ms=9s"])
         });
 
         let growth = json!({ "name": "t", "total": 3 });
+        self.ask("topic add-partitions", "t --add 2");
         self.check("topics/add-partitions", &growth, &["topic add-partitions t --add 1 --yes"], "more partitions");
-        self.check("topics/delete", &json!({ "name": "t" }), &recreate, "re-created");
+
+        let dir = TempDir::new("changes");
+        std::fs::write(dir.join("cluster.yaml"), "topics: []").unwrap();
+        let prune = format!("{} --prune topics=t", dir.join("cluster.yaml"));
+        self.ask("apply", &prune);
+        self.ask("topic delete", "t");
+        self.check(
+            "topics/delete",
+            &json!({ "name": "t" }),
+            &["topic delete t --yes", "topic create t -p 3"],
+            "re-created",
+        );
+
+        cluster.change(&["topic create t -p 1"]);
+        let apply = self.prompt(&format!("apply {prune}"));
+        cluster.change(&["produce t a", "topic create unrelated -p 1"]);
+        apply.reply("y", exit::SUCCESS);
     }
 
     fn change_groups(&mut self) {
@@ -211,8 +271,15 @@ impl<'a> Dialogs<'a> {
         cluster.change(&[&seek(0), "topic create orders-dlt -p 1"]);
 
         let skip = json!({ "group": "billing", "to": "latest" });
+        self.ask("group seek", "billing --to @latest");
         let shown = self.check("groups/reset", &skip, &[&seek(1)], "offsets of group billing");
         assert_eq!(cluster.committed_offset("billing").to_string(), shown["partitions"][0]["new_offset"]);
+
+        let seek_to_end = self.prompt("group seek billing --to @latest");
+        let end = cluster.partitions("orders", "high_watermark")[0].take();
+        cluster.change(&["produce orders later"]);
+        seek_to_end.reply("y", exit::SUCCESS);
+        assert_eq!(cluster.committed_offset("billing"), end);
 
         let redrive = json!({ "group": "billing" });
         let elsewhere = || {
@@ -220,6 +287,7 @@ impl<'a> Dialogs<'a> {
             cluster.write_dead_letter(1);
         };
         cluster.write_dead_letter(0);
+        self.ask("group dead-letters redrive", "billing");
         self.assert_outdated_by("groups/redrive", &redrive, elsewhere, "another redrive");
         self.assert_applied_despite("groups/redrive", &redrive, || cluster.write_dead_letter(2));
 
@@ -237,6 +305,8 @@ impl<'a> Dialogs<'a> {
 
         let rewind = json!({ "group": "billing", "to": "earliest" });
         self.assert_outdated("groups/reset", &rewind, &["topic trim orders --before 1 --yes"], "offset 0 of orders-0");
+        self.ask("group delete", "billing");
+        self.ask("group delete-offsets", "billing --topic orders");
         self.check("groups/delete", &json!({ "group": "billing" }), &[&seek(2)], "offsets of group billing");
     }
 
@@ -244,6 +314,7 @@ impl<'a> Dialogs<'a> {
         let cluster = self.cluster;
         let ann = json!({ "name": "ann", "password": "correct horse" });
         self.assert_outdated("users/create", &ann, &["user create ann --generate"], "has been created");
+        self.ask("user delete", "ann");
         self.assert_outdated("users/set-password", &ann, &["user delete ann --yes"], "has been deleted");
         self.assert_applied("users/create", &ann);
         self.assert_applied("users/set-password", &ann);
@@ -256,6 +327,7 @@ impl<'a> Dialogs<'a> {
         });
         let flags = "--principal ann --topic orders --operation read";
         self.check("acls/create", &acl, &[&format!("acl add {flags} --deny")], "other ACLs");
+        self.ask("acl remove", flags);
         self.assert_outdated("acls/delete", &acl, &[&format!("acl remove {flags} --yes")], "has been removed");
         cluster.change(&[&format!("acl add {flags}")]);
         self.assert_applied("acls/delete", &acl);
@@ -264,6 +336,7 @@ impl<'a> Dialogs<'a> {
         let removal = quota.clone();
         quota["value"] = "1MiB".into();
         self.check("quotas/set", &quota, &["quota set --user ann --produce 2MiB"], "producer_byte_rate");
+        self.ask("quota delete", "--user ann");
         self.check("quotas/delete", &removal, &["quota set --user ann --produce 3MiB"], "producer_byte_rate");
     }
 
@@ -280,6 +353,7 @@ impl<'a> Dialogs<'a> {
         assert_eq!(self.console.rejection("schemas/register?dry_run=true", &schema("s ", "\"int\"")), "invalid");
 
         let subject = json!({ "subject": "s" });
+        self.ask("schema delete", "s");
         self.assert_outdated_by("schemas/delete", &subject, || cluster.register("\"double\""), "versions");
         assert_eq!(self.assert_applied("schemas/delete", &subject), json!([1, 2, 3]));
     }
@@ -295,12 +369,14 @@ impl<'a> Dialogs<'a> {
             first.wait().success();
             second = Some(cluster.begin_transaction());
         };
+        self.ask("txn abort", "checkout");
         self.assert_outdated_by("transactions/abort", &checkout, begin_next, "has ended");
         self.assert_applied("transactions/abort", &checkout);
 
         let hanging = |offset: &str| json!({ "topic": "stuck", "partition": 0, "first_offset": offset, "force": true });
         let abort = "txn abort -t stuck -p 0 --start-offset 0 --force --yes";
         cluster.hang_transaction("stuck", 77).await;
+        self.ask("txn abort", "-t stuck -p 0 --start-offset 0 --force");
         self.assert_outdated("transactions/abort-hanging", &hanging("0"), &[abort], "has ended");
         cluster.hang_transaction("stuck", 78).await;
         self.assert_applied("transactions/abort-hanging", &hanging("2"));
@@ -320,10 +396,32 @@ impl<'a> Dialogs<'a> {
         let cluster = self.cluster;
         let nothing = json!({});
 
+        for (command, level) in [("cluster features downgrade", 0), ("cluster features upgrade", 1)] {
+            self.ask(command, &format!("streams.version={level}"));
+            cluster.change(&[&format!("{command} streams.version={level} --yes")]);
+            self.assert_prompts_are_outdated();
+        }
+
         cluster.change(&["topic create m -p 1 -r 1", &place("1,2,4"), &format!("{} --no-wait", place("2,1,4"))]);
         self.check("partitions/elect", &nothing, &["partition elect"], "m-0");
 
+        cluster.change(&["topic create slow -p 1 -r 1", "partition move slow -p 0 --to 1 --yes"]);
+        cluster
+            .ottla_with_input(
+                &["produce", "slow", "-X", "batch.size=1"],
+                format!("{}\n", "v".repeat(500_000)).repeat(8),
+            )
+            .success();
+        cluster.change(&["partition move slow -p 0 --to 2 --throttle 1 --no-wait --yes"]);
+        self.ask("partition cancel", "");
+        cluster.change(&["partition cancel --yes", "topic delete slow --yes"]);
+        self.assert_prompts_are_outdated();
+
         cluster.change(&["cluster features upgrade kraft.version=1 --yes"]);
+        self.ask("cluster voter remove", "3");
+        cluster.change(&["cluster voter remove 4 --yes"]);
+        self.assert_prompts_are_outdated();
+
         let maintenance = json!({ "broker": 4, "is_active": false });
         self.check("brokers/maintenance", &maintenance, &["broker maintenance 4 --force --no-wait"], "has entered");
     }
@@ -336,20 +434,26 @@ impl<'a> Dialogs<'a> {
         cluster.change(&crowd);
         cluster.change(&["config set --cluster ottla.balancer.filling.brokers=4 --yes"]);
         let relief = ["topic delete crowd --yes", "config unset --cluster ottla.balancer.filling.brokers --yes"];
+        self.ask("cluster heal", "");
         self.assert_outdated("healing/apply", &nothing, &relief, "out of date");
         self.assert_applied("healing/apply", &nothing);
 
         cluster.change(&["partition status --wait"]);
         cluster.change(&crowd);
+        self.ask("partition balance", "");
+        self.ask("partition replicate", "--topic crowd");
         self.check("partitions/balance", &nothing, &["topic delete crowd --yes"], "crowd");
 
         cluster.change(&["partition status --wait", &place("4")]);
+        self.ask("broker remove", "4");
+        self.ask("broker drain", "4");
+        self.ask("partition move", "m -p 0 --to 2");
         self.check("brokers/remove", &json!({ "broker": "4" }), &[&place("1")], "m-0");
     }
 }
 
 #[tokio::test]
-async fn every_change_of_the_console_is_applied_as_previewed_once_or_not_at_all() {
+async fn every_change_is_applied_as_previewed_once_or_not_at_all() {
     let coverage = &mut Coverage::default();
 
     let cluster = start_cluster(1);
@@ -373,4 +477,10 @@ async fn every_change_of_the_console_is_applied_as_previewed_once_or_not_at_all(
     // Its preview says nothing about the connector.
     changes.remove("connectors/control");
     assert_eq!(coverage.outdated, changes, "every change needs a case in which its preview is out of date");
+
+    let pages = HelpPage::all();
+    let confirmed = pages.iter().filter(|page| page.text.contains("-y, --yes"));
+    let commands = BTreeSet::from_iter(confirmed.map(|page| page.command.trim_start_matches("ottla ")));
+    coverage.prompted.extend(WITHOUT_PLAN.into_iter().chain(UNREACHABLE));
+    assert_eq!(coverage.prompted, commands, "every command that asks needs a case in this test");
 }

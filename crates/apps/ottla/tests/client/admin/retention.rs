@@ -77,3 +77,31 @@ fn a_trim_shows_the_real_size_of_its_records_on_all_replicas() {
     assert!(plan.contains("up to 1 of 100 records (about 100.1 KiB)"), "{plan}");
     assert!(plan.contains("This frees about 300.2 KiB on the disks"), "{plan}");
 }
+
+#[tokio::test]
+async fn a_config_change_says_what_a_hold_keeps() {
+    let cluster = Cluster::own(1);
+    let topic = cluster.topic_with("-p 1");
+    cluster.append(&topic, 0, [now_ms() - HOUR_MS; 8].into_iter().chain([now_ms(); 2])).await;
+    cluster.run(&format!("group seek billing --create --offsets {topic}-0=3 --yes")).success();
+
+    let hold = |groups: &str| {
+        let outcome = cluster.run(&format!("config set --topic {topic} ottla.retention.hold.groups={groups} --yes"));
+        outcome.success();
+        cluster.await_metadata();
+        outcome.stderr
+    };
+    let shorten = || cluster.run(&format!("config set --topic {topic} retention.ms=30m --dry-run")).success();
+
+    let warning = hold("biling");
+    assert!(warning.contains("keeps all records") && warning.contains("did you mean \"billing\"?"), "{warning}");
+    let plan = shorten();
+    assert!(plan.contains("delete no records") && plan.contains("keeps up to 8 unread records"), "{plan}");
+
+    for groups in ["billing", "*"] {
+        assert!(!hold(groups).contains("does not exist"));
+        let plan = shorten();
+        assert!(plan.contains("up to 3 of 10 records") && plan.contains("keeps up to 5 unread records"), "{plan}");
+        assert!(!plan.contains("AFFECTED-GROUP"), "{plan}");
+    }
+}

@@ -15,7 +15,7 @@ fn a_topic_is_created_grown_and_deleted() {
     assert!(!exists());
     assert_eq!(
         cluster.run(&create).success(),
-        format!("Created topic {topic} with 2 partitions and replication factor 3.\n")
+        format!("Created topic {topic} with 2 partitions and replication factor 3.\n  retention.ms=7200000 (2h)\n")
     );
     cluster.run(&create).failure(exit::CONFLICT);
     assert_eq!(cluster.items(&format!("{create} --if-not-exists"))[0]["is_created"], false);
