@@ -24,7 +24,7 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
     let mut expirations = history.held_expirations.iter().filter(|expiration| expiration.tp == *tp).peekable();
     expirations.peek()?;
 
-    let records = acknowledged(history, NAME, tp);
+    let records = acknowledged(history, tp);
     let mut start_offset = deleted_up_to(&history.operations, tp);
     for expiration in expirations {
         if expiration.start_offset <= start_offset {
@@ -33,9 +33,13 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
 
         for group in expiration.groups.iter() {
             let position = highest_position(history, group, expiration);
-            for (offset, _) in records.range(start_offset..expiration.start_offset) {
+            for (offset, record) in records.range(start_offset..expiration.start_offset) {
                 let is_unread = *offset >= position && !is_passed_unseen(history, group, log, *offset);
-                if history.is_unexcused(NAME, is_unread, Excuse::StorageFault, |it| had_full_disk(it, expiration)) {
+                let is_wrong = history.is_unexcused(NAME, is_unread, Excuse::DroppedFsync, |it| {
+                    it.is_invalidated(tp, *offset, record.at)
+                });
+
+                if history.is_unexcused(NAME, is_wrong, Excuse::StorageFault, |it| had_full_disk(it, expiration)) {
                     let HeldExpiration { machine, at, .. } = expiration;
                     let detail = format!("at {at} us, machine {machine} deleted {tp}@{offset}, unread by {group}");
                     return Some(Anomaly { name: NAME, detail });

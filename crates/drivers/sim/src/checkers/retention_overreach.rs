@@ -17,7 +17,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
         let deleted_to = deleted_up_to(&history.operations, tp);
-        for (offset, timestamp) in acknowledged(history, NAME, tp).range(deleted_to..) {
+        for (offset, Acknowledged { timestamp, at }) in acknowledged(history, tp).range(deleted_to..) {
+            if history.exempts_invalidated(NAME, tp, *offset, *at) {
+                continue;
+            }
+
             let is_old = |now: i64| final_log.retention_ms.is_some_and(|ms| now - timestamp > ms);
             let exceeds_size = |truncated: i64| {
                 let unmeasured = final_log.log_start_offset - offset - 1 + truncated.max(0);
@@ -68,17 +72,24 @@ pub(super) fn deleted_up_to<'a>(operations: impl IntoIterator<Item = &'a Operati
     highest
 }
 
-/// Returns the timestamps of the acknowledged records by offset. `check` names the checker that asks.
-pub(super) fn acknowledged(history: &History, check: &'static str, tp: &Tp) -> OrdMap<i64, i64> {
-    let mut out = OrdMap::new();
-    for (op, at, values, base) in history.sends() {
-        if let (true, Outcome::Ok, Some(base)) = (at == tp, op.outcome, base) {
-            let valid = (base..)
-                .zip(values)
-                .filter(|(offset, _)| !history.exempts_invalidated(check, tp, *offset, op.completed));
-            out.extend(valid.map(|(offset, (_, timestamp))| (offset, *timestamp)));
+/// A record that its producer knows to be stored.
+pub(super) struct Acknowledged {
+    pub(super) timestamp: i64,
+    /// When the producer learned that, in µs of simulation time.
+    pub(super) at: u64,
+}
+
+/// Returns the acknowledged records by offset. If a dropped fsync has given an offset to two, it has the later one.
+pub(super) fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, Acknowledged> {
+    let mut sends = Vec::from_iter(history.sends().filter(|(op, at, ..)| *at == tp && op.outcome == Outcome::Ok));
+    sends.sort_by_key(|(op, ..)| op.completed);
+
+    let mut records = OrdMap::new();
+    for (op, _, values, base) in sends {
+        let Some(base) = base else { continue };
+        for (offset, (_, timestamp)) in (base..).zip(values) {
+            records.insert(offset, Acknowledged { timestamp: *timestamp, at: op.completed });
         }
     }
-
-    out
+    records
 }
