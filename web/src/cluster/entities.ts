@@ -103,6 +103,13 @@ export function roleOf({ leader, isr }: Partition, { id }: Replica) {
   return leader === id ? "leader" : isr.includes(id) ? "follower" : "out of sync";
 }
 
+/** Like `roleOf`, but claims nothing that only a controller could confirm. */
+export function knownRoleOf(state: State, partition: Partition, replica: Replica) {
+  const role = roleOf(partition, replica);
+  if (role === "offline" || !hasStaleMetadata(state)) return role;
+  return role === "leader" ? "last leader" : "replica";
+}
+
 /** Returns how many offsets a replica is behind the leader, or 0 if its log end offset is unknown. */
 export const replicaLag = (partition: Partition, { leo, diverges_at }: Replica) =>
   Math.max(0, partition.leo - (diverges_at ?? leo ?? partition.leo));

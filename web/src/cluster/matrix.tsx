@@ -13,7 +13,7 @@ import { count, number } from "../text/format";
 import { termOf, type GlossaryTerm } from "../text/glossary";
 import { isShuttingDown, nameOf } from "../text/names";
 import { BrokerSwitches } from "./controls";
-import { brokerProblem, canReplicate, cellsOn, compactedOn, replicaLag, roleOf } from "./entities";
+import { brokerProblem, canReplicate, cellsOn, compactedOn, knownRoleOf, replicaLag, roleOf } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import { rowOf, WIDE_COLUMN, type ClusterLayout, type Column, type Row } from "./layout";
 
@@ -130,6 +130,7 @@ export function replicaCaption(layout: ClusterLayout, column: Column, replica: R
 
 function ReplicaStrip({
   layout,
+  state,
   highlight,
   journey,
   latestEvent,
@@ -160,13 +161,14 @@ function ReplicaStrip({
   const hasGap = missing > 0 && (role !== "follower" || missing > 2);
   const word = termOf(useContext(SelectionContext)?.value);
   const inset = layout.columnWidth > 100 ? 8 : 4;
-  const caption = replicaCaption(layout, column, replica);
+  const knownRole = knownRoleOf(state, partition, replica);
+  const caption = knownRole === role ? replicaCaption(layout, column, replica) : fit(knownRole, layout.columnWidth - 4);
   const isLanding = latestEvent?.kind === "log.copied" && latestEvent.d.broker === replica.id;
   const top = y - leaderHeight / 2 - 4;
   return (
     <Selectable
       id={id}
-      label={`${nameOf(id)}, ${role}${hasGap ? `, ${count(missing, "record")} missing` : ""}, topic ${column.topic.id}`}
+      label={`${nameOf(id)}, ${knownRole}${hasGap ? `, ${count(missing, "record")} missing` : ""}, topic ${column.topic.id}`}
       box={{ x: x - inset, y: top, width: cells * pitch + 2 * inset - 2, height: y + captionDrop + 5 - top }}
     >
       <g class={!broker.is_running ? "unavailable" : isLanding ? "lands" : ""} data-word="Replica">

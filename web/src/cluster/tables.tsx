@@ -14,7 +14,7 @@ import {
   memberId,
   producerCaption,
   registryCaption,
-  roleOf,
+  knownRoleOf,
   SOURCE_ROLE,
   roleNote,
   hostCaption,
@@ -93,7 +93,7 @@ function TopicTable({ state, topic, onlyReplicas }: { state: State; topic: Topic
       const replica = partition.replicas.find(({ id }) => id === broker.id);
       return replica ? (
         <>
-          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={roleOf(partition, replica)} />
+          <Name id={`rep:${id}/${partition.id}@${broker.id}`} words={knownRoleOf(state, partition, replica)} />
           {!onlyReplicas && `, LEO ${number(replica.leo)}`}
         </>
       ) : (

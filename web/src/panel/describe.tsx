@@ -3,12 +3,13 @@
 import {
   assigneesOf,
   brokerProblem,
+  hasStaleMetadata,
+  knownRoleOf,
   ledBy,
   lookUp,
   memberStatus,
   replicaLag,
   partitionsOf,
-  roleOf,
   type TopicPartition,
 } from "../cluster/entities";
 import { memberName } from "../cluster/member-names";
@@ -53,10 +54,12 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
     leader: `The leader, in epoch ${partition.epoch}. It handles all writes to ${name}, and by default all reads.`,
     follower: "An in-sync follower. It fetches from the leader and can be elected, but rejects writes.",
     "out of sync": "A follower outside the ISR. Writes do not wait for it until it has caught up.",
+    "last leader": `The last known leader of ${name}. Without a controller, no other can be elected.`,
+    replica: "Without a controller, it is unknown whether this replica is in sync.",
     offline: `${name} is offline: without a leader, it can be neither written nor read.`,
   };
   const replicaFacts = partition.replicas.map((replica): Fact => {
-    const role = roleOf(partition, replica);
+    const role = knownRoleOf(state, partition, replica);
     const isBehind = role === "follower" && replicaLag(partition, replica) > 0;
     const note = partition.elr.includes(replica.id)
       ? "in the ELR"
@@ -77,7 +80,7 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
     state.groups.some(({ output, is_transactional }) => is_transactional && output === topic.id);
   return {
     what: own
-      ? roles[roleOf(partition, own)]
+      ? roles[knownRoleOf(state, partition, own)]
       : partition.leader === null
         ? roles.offline
         : `A partition of ${topic.id}: an ordered, append-only log.`,
@@ -85,7 +88,11 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
       ...replicaFacts,
       { name: "High watermark", value: partition.hw, appearance: "sum" },
       hasTransactions && { name: "Last stable offset (LSO)", value: partition.lso },
-      { name: "ISR", note: "brokers", value: partition.isr.toSorted((a, b) => a - b).join(", ") || "none" },
+      {
+        name: hasStaleMetadata(state) ? "Last known ISR" : "ISR",
+        note: "brokers",
+        value: partition.isr.toSorted((a, b) => a - b).join(", ") || "none",
+      },
       own?.flushed !== undefined && { name: "Flushed up to offset", value: own.flushed },
       partition.start > 0 && { name: "Log start offset", value: partition.start },
     ],

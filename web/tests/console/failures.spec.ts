@@ -113,6 +113,8 @@ testAlone(
       await follow(page, "Topology");
       await expect(narration(page)).toContainText("Applications cannot read or write");
       await expect(page.getByText(/^last (known )?ISR$/)).toBeVisible();
+      await expect(page.getByLabel(/, last leader, topic orders$/).first()).toBeVisible();
+      await expect(page.getByLabel(/, (leader|follower), topic orders$/)).toHaveCount(0);
 
       await page.goto(`${cluster.url}events`);
       await expect(page.getByText("found no active controller").locator("..").first()).toContainText("ongoing");
