@@ -74,6 +74,25 @@ impl Confirm {
         Approved::after_review(plan, client).await.map(Some)
     }
 
+    /// Like [`Self::approve`], for a plan whose facts are those of a second plan. `plan_again` makes that.
+    pub(crate) async fn approve_against<P: ChangePlan<Client = P, Error: Into<Error>>>(
+        self,
+        cx: &Context,
+        plan: P,
+        plan_again: impl Future<Output = Result<P>>,
+        question: impl AsRef<str>,
+    ) -> Result<Option<Approved<P>>> {
+        if !self.ask(cx, question)? {
+            return Ok(None);
+        }
+        if self.yes {
+            return Ok(Some(Approved::without_review(plan)));
+        }
+
+        let mut current = Box::pin(plan_again).await?;
+        Approved::after_review(plan, &mut current).await.map(Some)
+    }
+
     /// Asks `question` on the terminal, unless `--yes` was given. Returns `false` in a dry run.
     ///
     /// # Errors

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{Timestamp, TopicId};
 use serde::Serialize;
 
 use crate::settings::Settings;
@@ -55,6 +55,9 @@ pub struct Status {
 pub struct TopicStatus {
     /// The name of the topic, on both sides.
     pub name: Arc<str>,
+    /// The id of the copy, which tells it from an earlier one of the same topic.
+    #[serde(skip)]
+    pub id: TopicId,
     /// The number of partitions.
     pub partitions: usize,
     /// The number of the source's offsets that the copy has. Markers and compaction make that more than its records.
@@ -134,6 +137,7 @@ impl TopicStatus {
         let partitions = || topic.partitions.iter();
         Self {
             name: Arc::clone(name),
+            id: topic.copy_id,
             partitions: topic.partitions.len(),
             copied: partitions().map(|partition| partition.end.distance_from(partition.source_start)).sum(),
             lag: partitions().map(PartitionState::lag).sum(),

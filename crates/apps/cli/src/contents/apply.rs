@@ -11,7 +11,6 @@ use ottla_client::Producer;
 use ottla_operations::access::{AdminFiles, Caller};
 use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
 use ottla_operations::hold;
-use ottla_operations::plan::Approved;
 use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 
 use crate::confirm::Confirm;
@@ -92,18 +91,16 @@ pub(crate) async fn run(args: ApplyArgs, cx: &Context) -> Result<()> {
 
     plan.check_access()?;
     let question = format!("Make {changes} to {endpoints}? Not all of them can be undone.");
-    let needs_confirmation = plan.is_destructive() || !plan.risks.is_empty();
-    if args.confirm.dry_run.stops(cx) || (needs_confirmation && !args.confirm.ask(cx, question)?) {
-        return Ok(());
-    }
-
-    let plan = if needs_confirmation && args.confirm.is_interactive() {
-        target.set_caller(read_caller(args.super_users.as_ref(), cx).await?);
-        let mut current = Box::pin(contents.plan(&mut target, &scopes, &passwords)).await?;
-        Approved::after_review::<Error>(plan, &mut current).await?
+    let approved = if plan.is_destructive() || !plan.risks.is_empty() {
+        let plan_again = async {
+            target.set_caller(read_caller(args.super_users.as_ref(), cx).await?);
+            Ok(contents.plan(&mut target, &scopes, &passwords).await?)
+        };
+        args.confirm.approve_against(cx, plan, plan_again, question).await?
     } else {
-        Approved::without_review(plan)
+        args.confirm.dry_run.approve(cx, plan)
     };
+    let Some(plan) = approved else { return Ok(()) };
 
     let mut admin_login = None;
     if let Some(password) = plan.new_password_of(AdminFiles::USER) {

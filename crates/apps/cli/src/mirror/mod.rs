@@ -10,6 +10,7 @@ mod status;
 mod verify;
 
 use clap::{Args, Subcommand};
+use ottla_operations::changes::MirrorDeletion;
 use ottla_operations::text::{abbreviate, plural};
 use serde_json::json;
 
@@ -80,7 +81,8 @@ pub(crate) async fn run(args: MirrorArgs, cx: &Context) -> Result<()> {
 
 async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let driver = Driver::connect(cx, None).await?;
-    let topics = ottla_mirror::hidden_topics(&driver, name).await?;
+    let plan = MirrorDeletion::plan(&driver, name).await?;
+    let topics = plan.topics.clone();
     let copies = if topics.is_empty() {
         "but no topics".to_owned()
     } else {
@@ -88,11 +90,11 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     };
 
     cx.note(format!("This deletes the mirror {name}, {copies}."));
-    if !confirm.ask(cx, format!("Delete the mirror {name}?"))? {
-        return Ok(());
-    }
+    let plan_again = async { Ok(MirrorDeletion::plan(&driver, name).await?) };
+    let approved = confirm.approve_against(cx, plan, plan_again, format!("Delete the mirror {name}?")).await?;
+    let Some(plan) = approved else { return Ok(()) };
 
-    ottla_mirror::delete(&driver, name).await?;
+    plan.apply(&driver).await?;
     let report = Report::new("DeletedMirror", [json!({ "name": name, "topics": topics })]);
     cx.print(&report.text(format!("Deleted the mirror {name}.")))
 }

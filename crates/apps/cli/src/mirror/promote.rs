@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use ottla_mirror::{Phase, Promotion, Status};
+use ottla_operations::changes::ForcedPromotion;
+use ottla_operations::plan::Approved;
 use ottla_operations::shell::Command;
 use ottla_operations::text::plural;
 
@@ -45,17 +47,19 @@ pub(super) async fn run(args: PromoteArgs, cx: &Context) -> Result<()> {
     let driver = Driver::connect(cx, None).await?;
     let status = ottla_mirror::status(&driver, &args.name).await?;
 
-    let promotion = match status.phase {
-        Phase::Copying if !args.force => Box::pin(planned(cx, &status, args)).await?,
-        Phase::Copying if !confirm_loss(cx, &status, confirm)? => None,
-        _ if confirm.dry_run.stops(cx) => None,
-        // The copy has ended, so the source no longer matters.
-        Phase::Copying | Phase::Promoting | Phase::Promoted | Phase::Deleting => {
-            cx.end_wait();
-            Some(Box::pin(ottla_mirror::force_promotion(&driver, &status.name)).await?)
+    let approved = match status.phase {
+        Phase::Copying if !args.force => {
+            let promotion = Box::pin(planned(cx, &status, args)).await?;
+            return promotion.map_or(Ok(()), |promotion| cx.print(&report(&promotion)));
         }
+        Phase::Copying => approve_loss(cx, &driver, status, confirm).await?,
+        // The copy has ended, so the source no longer matters.
+        Phase::Promoting | Phase::Promoted | Phase::Deleting => confirm.dry_run.approve(cx, ForcedPromotion(status)),
     };
-    promotion.map_or(Ok(()), |promotion| cx.print(&report(&promotion)))
+    let Some(plan) = approved else { return Ok(()) };
+
+    cx.end_wait();
+    cx.print(&report(&plan.apply(&driver).await?))
 }
 
 /// Returns `None` in a dry run.
@@ -93,16 +97,25 @@ async fn planned(cx: &Context, status: &Status, args: PromoteArgs) -> Result<Opt
 }
 
 /// Shows what a forced promotion may lose, and asks.
-fn confirm_loss(cx: &Context, status: &Status, confirm: Confirm) -> Result<bool> {
+async fn approve_loss(
+    cx: &Context,
+    driver: &Driver<'_>,
+    status: Status,
+    confirm: Confirm,
+) -> Result<Option<Approved<ForcedPromotion>>> {
     if confirm.dry_run.is_set() || confirm.is_interactive() {
-        cx.print(&status::report(status))?;
+        cx.print(&status::report(&status))?;
     }
 
     cx.warn(
         "records and commits that have not been copied will be missing, and their offsets will be used again. A \
          transaction may remain in only some of its partitions",
     );
-    confirm.ask(cx, format!("Promote the mirror {} without its source?", status.name))
+
+    let name = status.name.clone();
+    let plan_again = async { Ok(ForcedPromotion(ottla_mirror::status(driver, &name).await?)) };
+    let question = format!("Promote the mirror {name} without its source?");
+    confirm.approve_against(cx, ForcedPromotion(status), plan_again, question).await
 }
 
 fn report(Promotion { status, aborted_transactions }: &Promotion) -> Report {

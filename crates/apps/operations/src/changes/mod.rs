@@ -7,6 +7,7 @@ mod access;
 mod cluster;
 mod configs;
 mod groups;
+mod mirrors;
 mod partitions;
 mod records;
 mod sample;
@@ -20,6 +21,7 @@ pub use self::cluster::{
 };
 pub use self::configs::ConfigEdit;
 pub use self::groups::{GroupDeletion, GroupSeeks, OffsetDeletion, OffsetReset};
+pub use self::mirrors::{ForcedPromotion, MirrorDeletion};
 pub use self::partitions::{Cordon, DirMoves, Elections, MoveCancellation, ThrottleEdit};
 pub use self::records::{NewRecord, RecordDeletion, RecordSend};
 pub use self::sample::SampleRemoval;

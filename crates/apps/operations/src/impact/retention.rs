@@ -129,7 +129,7 @@ mod tests {
         policy: &str,
         (name, value): (&str, &str),
     ) -> Policy {
-        let entries = NAMES.into_iter().zip([policy, "1000", "-1"]).map(|(name, value)| ConfigEntry {
+        let entries = CLEANUP_CONFIGS.into_iter().zip([policy, "1000", "-1"]).map(|(name, value)| ConfigEntry {
             name: name.into(),
             value: Some(value.into()),
             source,

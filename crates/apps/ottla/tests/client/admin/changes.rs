@@ -9,12 +9,12 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::{Running, unique};
+use crate::mirror::Move;
 use crate::terminal::Terminal;
 use crate::testkit::{CSRF, Cluster, Console, HelpPage, TempDir, exit, wait_until};
 
-/// The commands that work on files, on the object store or through `ottla-mirror`, and have their own checks.
-const WITHOUT_PLAN: [&str; 7] =
-    ["backup delete", "backup reset", "log repair", "mirror delete", "mirror promote", "recover", "restore"];
+/// The commands whose preview cannot age: they never prompt, or they hold the lock of a stopped node's files.
+const WITHOUT_PLAN: [&str; 5] = ["backup delete", "backup reset", "log repair", "recover", "restore"];
 
 /// The commands that prompt only with a backup, a second disk or a dead broker.
 const UNREACHABLE: [&str; 4] = ["backup purge", "broker empty-dir", "broker move-dir", "partition elect"];
@@ -392,6 +392,26 @@ impl<'a> Dialogs<'a> {
         self.assert_applied("connectors/control", &json!({ "name": "archive", "action": "restart" }));
     }
 
+    fn replace_mirror(&mut self, mirror: &Move) {
+        let cluster = self.cluster;
+        let start = || {
+            let process = cluster.spawn(&Vec::from_iter(mirror.line("run shop").split(' ')));
+            mirror.await_copy();
+            process
+        };
+
+        let first = start();
+        self.ask("mirror delete", "shop");
+        self.ask("mirror promote", "shop --force");
+        drop(first);
+        cluster.change(&["mirror delete shop --yes"]);
+        let _second = start();
+        self.assert_prompts_are_outdated();
+
+        let promotion = self.prompt("mirror promote shop --force");
+        promotion.reply("y", exit::SUCCESS);
+    }
+
     fn change_nodes(&mut self) {
         let cluster = self.cluster;
         let nothing = json!({});
@@ -463,6 +483,9 @@ async fn every_change_is_applied_as_previewed_once_or_not_at_all() {
     Dialogs::open(&cluster, coverage).change_schemas();
     Dialogs::open(&cluster, coverage).abort_transactions().await;
     Dialogs::open(&cluster, coverage).change_services();
+
+    let mirror = Move::to(Cluster::own(1));
+    Dialogs::open(&mirror.destination, coverage).replace_mirror(&mirror);
 
     let cluster = start_cluster(4);
     Dialogs::open(&cluster, coverage).change_nodes();
