@@ -13,14 +13,14 @@
 //! delay other topics. If a schema is unknown, the registry catches up once and the batch is checked again.
 
 use ottla_engine::Input;
-use ottla_engine::effect::CheckJob;
+use ottla_engine::effect::{CheckJob, CheckRules};
 use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{
-    BatchView, CheckedBatch, DecompressError, PrecheckedBatch, RecordIter, SchemaRules, ValidationError,
-    ValidationRules, check,
+    BatchView, CheckedBatch, CheckedRecords, DecompressError, PrecheckedBatch, RecordIter, SchemaRules,
+    ValidationError, ValidationRules, check, check_copies,
 };
 use ottla_registry::validation::validate;
 
@@ -42,7 +42,7 @@ const SCHEMA_DECOMPRESSED_BYTES: u64 = 64 * 1024 * 1024;
 /// wait delays later requests on the producer's connection.
 pub const CATCH_UP_TIMEOUT_MS: i64 = 5_000;
 
-type Checked = Result<CheckedBatch, ValidationError>;
+type Checked = Result<CheckedRecords, ValidationError>;
 
 /// Checks the batches of a small Produce request in advance, up to the first one for which that is not possible.
 /// `size_bytes` is the size of the request's frame.
@@ -127,7 +127,7 @@ impl PendingChecks {
     /// Returns whether any batch is for a topic with schema validation.
     #[must_use]
     pub fn needs_registry(&self) -> bool {
-        self.jobs.iter().any(|job| job.schema_rules.is_some())
+        self.jobs.iter().any(|job| matches!(job.rules, CheckRules::Topic(_, Some(_))))
     }
 
     /// Records the result of a [`Deferral::CatchUp`].
@@ -137,8 +137,12 @@ impl PendingChecks {
 
     /// Checks one batch within the limits of `tier`.
     fn attempt(&self, job: &CheckJob, tier: Tier, registry: Option<&Replica>) -> Result<Checked, Deferral> {
-        let mut max_decompressed_bytes = job.rules.max_decompressed_bytes;
-        if let Some(rules) = &job.schema_rules {
+        let CheckRules::Topic(rules, schema_rules) = &job.rules else {
+            return Ok(check_copies(&job.records).map(CheckedRecords::Copied));
+        };
+
+        let mut max_decompressed_bytes = rules.max_decompressed_bytes;
+        if let Some(rules) = schema_rules {
             if tier != Tier::Schemas && rules.needs_schemas() {
                 return Err(Deferral::MoveTo(Tier::Schemas));
             }
@@ -147,11 +151,13 @@ impl PendingChecks {
 
         let limit = tier.limit().filter(|(limit_bytes, _)| *limit_bytes < max_decompressed_bytes);
         let max_decompressed_bytes = limit.map_or(max_decompressed_bytes, |(limit_bytes, _)| limit_bytes);
-        let result = check(&job.records, &ValidationRules { max_decompressed_bytes, ..job.rules });
-        match (result, limit, &job.schema_rules) {
+        let result = check(&job.records, &ValidationRules { max_decompressed_bytes, ..*rules });
+        match (result, limit, schema_rules) {
             (Err(error), Some((_, next)), _) if error.code == ErrorCode::MessageTooLarge => Err(Deferral::MoveTo(next)),
-            (Ok(batch), _, Some(rules)) => Ok(self.check_schemas(&batch, rules, registry)?.map(|()| batch)),
-            (result, _, _) => Ok(result),
+            (Ok(batch), _, Some(rules)) => {
+                Ok(self.check_schemas(&batch, rules, registry)?.map(|()| CheckedRecords::Produced(batch)))
+            }
+            (result, _, _) => Ok(result.map(CheckedRecords::Produced)),
         }
     }
 

@@ -82,10 +82,17 @@ impl Response {
 pub struct CheckJob {
     /// The bytes as the client sent them.
     pub records: Bytes,
-    /// The validation rules, from the topic's configuration.
-    pub rules: ValidationRules,
-    /// The topic's schema validation rules, if any. They are checked after the batch has passed `rules`.
-    pub schema_rules: Option<Box<SchemaRules>>,
+    /// What they must meet.
+    pub rules: CheckRules,
+}
+
+/// What a [`CheckJob`] checks.
+#[derive(Debug, Clone)]
+pub enum CheckRules {
+    /// A producer's batch must meet the topic's rules, and then its schema validation rules, if it has any.
+    Topic(ValidationRules, Option<Box<SchemaRules>>),
+    /// The batches of a restore or a mirror must only be [intact](ottla_protocol::records::check_copies).
+    Copy,
 }
 
 /// An operation that the authorizer has denied.

@@ -2,15 +2,14 @@
 
 use alloc::boxed::Box;
 use alloc::format;
-use alloc::string::{String, ToString as _};
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogWrite, PendingBatch};
-use ottla_protocol::records::batches;
+use ottla_protocol::records::CopiedBatch;
 
 use super::Replica;
 use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
@@ -18,9 +17,6 @@ use super::state::leadership::MirrorContact;
 use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
 use crate::primitives::time::{Mono, Now};
-
-/// No real log gets this far. The limit keeps all later arithmetic on offsets from overflowing.
-const MAX_END_OFFSET: Offset = Offset::new(1 << 62);
 
 impl Replica {
     /// Appends those of the batches that the log lacks. The waiter completes once all of them are committed.
@@ -31,11 +27,11 @@ impl Replica {
     /// records that this log has lost.
     ///
     /// # Errors
-    /// OFFSET_OUT_OF_RANGE if the log ends before `previous_end`, and INVALID_RECORD if a batch is damaged or overlaps
-    /// another. Nothing is appended then.
+    /// OFFSET_OUT_OF_RANGE if the log ends before `previous_end`, and INVALID_RECORD if a batch overlaps that
+    /// offset or the end of the log. Nothing is appended then.
     pub(crate) fn append_restored(
         &mut self,
-        bytes: &Bytes,
+        copies: Vec<CopiedBatch>,
         previous_end: Offset,
         waiter: Waiter,
         now: Now,
@@ -48,9 +44,10 @@ impl Replica {
             return Err(AppendError { code: ErrorCode::OffsetOutOfRange, detail: Some(detail.into()) });
         }
 
-        let previous_end = if bytes.is_empty() { self.next_offset() } else { previous_end };
-        let (batches, end) = self
-            .missing_batches(bytes, previous_end)
+        let previous_end = if copies.is_empty() { self.next_offset() } else { previous_end };
+        let end = copies.last().map_or(previous_end, |copy| copy.offsets.end);
+        let batches = self
+            .missing_batches(copies, previous_end)
             .map_err(|reason| AppendError { code: ErrorCode::InvalidRecord, detail: Some(reason.into()) })?;
         let acked = Acked { base_offset: previous_end, log_append_time: None, is_duplicate: batches.is_empty() };
         self.waiters.wait(end, Acks::All, waiter, Ok(acked));
@@ -88,33 +85,28 @@ impl Replica {
         Some(MirrorStatus { state: self.name.clone(), report: report.as_deref().cloned(), is_stopped })
     }
 
-    /// Verifies the batches. Returns those beyond the end of the log, and the end offset of the last batch.
-    fn missing_batches(&self, bytes: &Bytes, previous_end: Offset) -> Result<(Vec<PendingBatch>, Offset), String> {
-        let mut missing = Vec::new();
-        let mut end = previous_end;
-        for batch in batches(bytes) {
-            let batch = batch.map_err(|error| error.to_string())?;
-            batch.check_crc().map_err(|error| error.to_string())?;
-
-            let summary = batch.to_summary().map_err(|error| error.to_string())?;
-            let base_offset = batch.header().base_offset;
-            if base_offset < end {
-                return Err(format!("a batch starts at offset {base_offset}, but the previous one ends at {end}"));
-            }
-
-            end = batch.header().next_offset();
-            if end > MAX_END_OFFSET {
-                return Err(format!("offset {end} is too high"));
-            }
-
-            if base_offset >= self.next_offset() {
-                let bytes = bytes.slice_ref(batch.bytes());
-                missing.push(PendingBatch { bytes, summary, base_offset, leader_epoch: self.leader_epoch() });
-            } else if end > self.next_offset() {
-                return Err(format!("the log ends inside the batch at offset {base_offset}"));
-            }
+    /// Returns the batches beyond the end of the log.
+    fn missing_batches(&self, mut copies: Vec<CopiedBatch>, previous_end: Offset) -> Result<Vec<PendingBatch>, String> {
+        if let Some(start) = copies.first().map(|copy| copy.offsets.start)
+            && start < previous_end
+        {
+            return Err(format!("a batch starts at offset {start}, but the previous one ends at {previous_end}"));
         }
 
-        Ok((missing, end))
+        let known = copies.partition_point(|copy| copy.offsets.end <= self.next_offset());
+        if let Some(start) = copies.get(known).map(|copy| copy.offsets.start)
+            && start < self.next_offset()
+        {
+            return Err(format!("the log ends inside the batch at offset {start}"));
+        }
+
+        let leader_epoch = self.leader_epoch();
+        let missing = copies.drain(known..).map(|CopiedBatch { offsets, batch }| PendingBatch {
+            bytes: batch.bytes,
+            summary: batch.summary,
+            base_offset: offsets.start,
+            leader_epoch,
+        });
+        Ok(missing.collect())
     }
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 
 use crate::ids::{Offset, ProducerId, Timestamp};
-use crate::records::{BatchSummary, EndTxn, ProducerBatch};
+use crate::records::{BatchSummary, EndTxn, ProducerBatch, is_foreign_producer};
 
 pub use state::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, SequenceCheck};
 
@@ -45,6 +45,9 @@ impl ProducerExpiration {
 ///
 /// As in Kafka, the table has no size limit. An entry expires once the timestamp of the producer's last batch or marker
 /// is older than `producer.id.expiration.ms`, unless the producer has an open transaction.
+///
+/// A [foreign producer](is_foreign_producer) never retries a batch, so it has an entry only while its transaction is
+/// open. Otherwise a copy would take memory for each producer of its source, without any admission (ADR 0033).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProducerTable {
     producers: BTreeMap<ProducerId, ProducerState>,
@@ -82,6 +85,7 @@ impl ProducerTable {
         if !was_open && let Some(first) = state.current_txn_first_offset {
             self.open.insert((first, id));
         }
+        self.forget_if_foreign(id);
     }
 
     /// Checks whether a transaction marker may be appended: see [`ProducerState::check_marker`].
@@ -97,7 +101,10 @@ impl ProducerTable {
     pub fn apply_marker(&mut self, marker: &EndTxn, offset: Offset) -> Option<Offset> {
         let id = marker.producer_id;
         let state = self.producers.entry(id).or_insert_with(|| ProducerState::new(marker.producer_epoch));
-        let first = state.apply_marker(marker)?;
+        let first = state.apply_marker(marker);
+        self.forget_if_foreign(id);
+
+        let first = first?;
         self.open.remove(&(first, id));
         self.unreplicated.insert(first, offset);
         Some(first)
@@ -149,6 +156,13 @@ impl ProducerTable {
         self.remove(id);
         self.open.extend(state.current_txn_first_offset.map(|first| (first, id)));
         self.producers.insert(id, state);
+        self.forget_if_foreign(id);
+    }
+
+    fn forget_if_foreign(&mut self, id: ProducerId) {
+        if is_foreign_producer(id) && self.get(id).is_some_and(|state| state.current_txn_first_offset.is_none()) {
+            self.producers.remove(&id);
+        }
     }
 
     /// Rolls back the batches at or above offset `end`, which were applied to this table but did not end up in the log.

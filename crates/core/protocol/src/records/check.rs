@@ -23,7 +23,7 @@
 //!
 //! Steps 8 and 9 are stricter than Kafka's checks, in ways that affect no client. A producer may set neither the delete
 //! horizon bit nor `LogAppendTime`. A batch with a producer id must have a producer epoch. A transactional batch must
-//! have a producer id.
+//! have a producer id. That id may not be [foreign](is_foreign_producer), because a log does not track such sequences.
 
 mod precheck;
 
@@ -36,7 +36,7 @@ use super::record::{RecordHeader, RecordIter};
 use super::scan::{ScanError, Stream, scan};
 use super::{
     BatchSummary, BatchView, CheckedBatch, Compression, TargetCompression, TimestampType, ValidationError,
-    ValidationRules,
+    ValidationRules, is_foreign_producer,
 };
 use crate::ErrorCode;
 use crate::ids::Timestamp;
@@ -162,6 +162,10 @@ fn check_producer(header: &BatchHeader) -> Result<(), ValidationError> {
             Err(invalid("the batch has a producer id but no sequence"))
         }
         Some(producer) if producer.epoch.get() < 0 => Err(invalid("the batch has a producer id but no producer epoch")),
+        Some(producer) if is_foreign_producer(producer.id) => Err(invalid(format!(
+            "producer id {} is reserved for copied records, and no cluster issues it",
+            producer.id
+        ))),
         None if header.attributes.is_transactional() => {
             Err(invalid("the batch is transactional but has no producer id"))
         }
@@ -404,7 +408,7 @@ fn from_scan_error(error: &ScanError) -> ValidationError {
     }
 }
 
-fn invalid(reason: impl Into<String>) -> ValidationError {
+pub(super) fn invalid(reason: impl Into<String>) -> ValidationError {
     validation_error(ErrorCode::InvalidRecord, reason)
 }
 

@@ -27,12 +27,14 @@ pub use conditional::{REGISTRY_CLIENT_ID, REGISTRY_PROTOCOL_TYPE, conditional_ba
 pub use control::{ControlType, EndTxn, TransactionResult, end_txn_batch, end_txn_coordinator_epoch};
 pub use crc::{crc32c, crc32c_append};
 pub use data::{Payload, Records};
-pub use foreign::{foreign_producer, marker_at, padding, push_foreign_batch};
+pub use foreign::{
+    CopiedBatch, check_copies, foreign_producer, is_foreign_producer, marker_at, padding, push_foreign_batch,
+};
 pub use header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, LENGTH_PREFIX_BYTES, MAGIC, parse_header, patch};
 pub use legacy::{is_legacy_message, legacy_message_bytes};
 pub use record::{Record, RecordError, RecordHeader, RecordIter};
 pub use schema_rules::{SchemaRule, SchemaRules, SubjectNameStrategy};
 pub use summary::{
-    BatchSummary, CheckedBatch, Compression, ProducerBatch, TargetCompression, TimestampType, ValidationError,
-    ValidationRules,
+    BatchSummary, CheckedBatch, CheckedRecords, Compression, ProducerBatch, TargetCompression, TimestampType,
+    ValidationError, ValidationRules,
 };

@@ -4,6 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 
+use super::CopiedBatch;
 use crate::ErrorCode;
 use crate::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 
@@ -129,6 +130,15 @@ pub struct CheckedBatch {
     pub bytes: Bytes,
     /// The batch's summary.
     pub summary: BatchSummary,
+}
+
+/// The valid records for one partition of a Produce request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum CheckedRecords {
+    /// A producer's batch.
+    Produced(CheckedBatch),
+    /// The batches of a restore or a mirror, which keep their offsets.
+    Copied(Vec<CopiedBatch>),
 }
 
 /// The reason a produced batch was rejected.

@@ -413,8 +413,7 @@ async fn validation_result_does_not_depend_on_the_pool() {
             if let Input::Start(_) = input {
                 let job = ottla_engine::effect::CheckJob {
                     records: records.clone(),
-                    rules: rules(allowed),
-                    schema_rules: None,
+                    rules: ottla_engine::effect::CheckRules::Topic(rules(allowed), None),
                 };
                 effects.push(Effect::CheckRecords(Ticket(5), vec![job]));
             }

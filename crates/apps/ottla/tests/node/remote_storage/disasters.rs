@@ -90,7 +90,7 @@ fn a_graceful_stop_backs_up_the_last_records_and_offsets_whatever_their_producer
     let mut client = Client::connect(source.kafka);
     client.create_topic("plain", &[]);
     client.produce("plain", batch(&[[0], [1]])).unwrap().unwrap();
-    let id = ProducerId::new(i64::MAX - 1);
+    let id = ProducerId::new((1 << 62) - 1);
     let producer = ProducerBatch { id, epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
     let mut forged = BatchBuilder::new().producer(Some(producer));
     forged.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });

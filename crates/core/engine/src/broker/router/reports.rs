@@ -8,7 +8,7 @@ use ottla_protocol::log::{
     AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogState, RemovedSegments, StorageError, StorageErrorKind,
     Ticket,
 };
-use ottla_protocol::records::{CheckedBatch, ValidationError};
+use ottla_protocol::records::{CheckedRecords, ValidationError};
 
 use super::Broker;
 use crate::broker::retention;
@@ -26,7 +26,7 @@ impl Broker {
     pub(crate) fn on_records_checked(
         &mut self,
         ticket: Ticket,
-        results: Vec<Result<CheckedBatch, ValidationError>>,
+        results: Vec<Result<CheckedRecords, ValidationError>>,
         cx: &mut Context<'_>,
     ) {
         self.produces.on_records_checked(ticket, results, &mut self.shared.replicas, &mut self.verifier, cx);

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
 use ottla_protocol::messages::RequestBody;
-use ottla_protocol::records::{CheckedBatch, PrecheckedBatch, ValidationError};
+use ottla_protocol::records::{CheckedRecords, PrecheckedBatch, ValidationError};
 use ottla_protocol::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
@@ -83,7 +83,7 @@ pub enum Input {
     /// A connection has closed, and has no further requests.
     ConnectionClosed(ConnectionId),
     /// The result of [`Effect::CheckRecords`](crate::Effect::CheckRecords): one entry per job, in order.
-    RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
+    RecordsChecked(Ticket, Vec<Result<CheckedRecords, ValidationError>>),
     /// The result of [`Effect::CheckConfigs`](crate::Effect::CheckConfigs). An error is a message for the client.
     ConfigsChecked(RequestId, Result<(), String>),
     /// The result of [`Effect::Compute`](crate::Effect::Compute): the snapshot's batches.

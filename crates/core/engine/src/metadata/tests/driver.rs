@@ -16,12 +16,12 @@ use ottla_protocol::log::{
 };
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
-use ottla_protocol::records::{batches, check};
+use ottla_protocol::records::{CheckedRecords, ValidationError, batches, check, check_copies};
 use ottla_protocol::wire::Message;
 
 use crate::api;
 use crate::config::{NodeConfig, Properties, TopicConfig};
-use crate::interface::effect::{Effect, Effects, Response, SecurityChange};
+use crate::interface::effect::{CheckJob, CheckRules, Effect, Effects, Response, SecurityChange};
 use crate::interface::event::{Event, EventKind};
 use crate::interface::input::{ConnectionId, Input, Origin, Request, RequestId};
 use crate::interface::peer::Call;
@@ -207,8 +207,7 @@ impl Node {
             Effect::Disk(job) => return self.execute_job(job).map(Input::Disk),
             Effect::Compute(job) => return Some(job.run()),
             Effect::CheckRecords(ticket, jobs) => {
-                let results = jobs.iter().map(|job| check(&job.records, &job.rules));
-                return Some(Input::RecordsChecked(ticket, results.collect()));
+                return Some(Input::RecordsChecked(ticket, jobs.iter().map(run_check).collect()));
             }
             Effect::Respond(id, response) => self.responses.push((id, response)),
             Effect::RespondWith(id, response) | Effect::RespondLater(id, response) => {
@@ -444,4 +443,12 @@ pub(crate) fn encodes<M: Message>(message: &M, version: i16) -> bool {
 /// Returns the number of batches in the disk's metadata log.
 pub(crate) fn batch_count(disk: &Disk) -> usize {
     disk.log.iter().map(|bytes| batches(bytes).count()).sum()
+}
+
+/// Does the work of the runtime, except for the validation of schemas.
+pub(crate) fn run_check(job: &CheckJob) -> Result<CheckedRecords, ValidationError> {
+    match &job.rules {
+        CheckRules::Topic(rules, _) => check(&job.records, rules).map(CheckedRecords::Produced),
+        CheckRules::Copy => check_copies(&job.records).map(CheckedRecords::Copied),
+    }
 }

@@ -17,7 +17,7 @@ use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, RequestBody, ResponseBody};
-use ottla_protocol::records::{BatchBuilder, NewRecord, PrecheckedBatch, ProducerBatch, check};
+use ottla_protocol::records::{BatchBuilder, NewRecord, PrecheckedBatch, ProducerBatch};
 
 use super::disks::Disks;
 use crate::api;
@@ -25,7 +25,7 @@ use crate::config::NodeConfig;
 use crate::interface::effect::{Effect, Effects, Response};
 use crate::interface::event::Event;
 use crate::interface::input::{ConnectionId, Input, Origin, Request, RequestId};
-use crate::metadata::tests::driver::{Disk, alter_config_request, config, node};
+use crate::metadata::tests::driver::{Disk, alter_config_request, config, node, run_check};
 use crate::node::Node;
 use crate::primitives::time::{Mono, Now};
 
@@ -254,7 +254,7 @@ impl TestNode {
             Effect::Disk(job) => self.disk.execute(job).map(Input::Disk),
             Effect::Compute(job) => Some(job.run()),
             Effect::CheckRecords(ticket, jobs) => {
-                Some(Input::RecordsChecked(ticket, jobs.iter().map(|job| check(&job.records, &job.rules)).collect()))
+                Some(Input::RecordsChecked(ticket, jobs.iter().map(run_check).collect()))
             }
             other => panic!("a single node sends no requests to peers: {other:?}"),
         };

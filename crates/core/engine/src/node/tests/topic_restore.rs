@@ -311,6 +311,21 @@ fn a_higher_generation_fences_a_mirror_in_all_of_its_topics_for_good() {
 }
 
 #[test]
+fn batches_that_are_still_being_checked_cannot_pass_a_fence_or_a_publication() {
+    let fence: fn(&mut TestNode) = |m| assert_eq!(set_generation(m, Some("6")), ErrorCode::None);
+    for (mut m, interfere) in [(mirroring_node(), fence), (node(), publish)] {
+        m.hold(|job| matches!(job, Effect::CheckRecords(..)));
+        let late = m.send(12, append_request(0, batches_at(&[5])));
+        assert!(m.take_response(late).is_none(), "the checksums are verified outside the engine");
+
+        interfere(&mut m);
+        m.release();
+        assert_eq!(code(produced(m.response(late))[0].error_code), UNKNOWN);
+        assert_eq!(m.log("orders", 0).end(), Offset::ZERO);
+    }
+}
+
+#[test]
 fn an_empty_append_waits_for_the_whole_log_and_returns_its_end() {
     let mut m = mirroring_node();
     m.hold(|job| matches!(job, Effect::Disk(DiskJob::Append(_))));

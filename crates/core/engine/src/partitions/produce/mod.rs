@@ -32,13 +32,12 @@ use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::TopicProduceData;
-use ottla_protocol::records::{CheckedBatch, ValidationError};
+use ottla_protocol::records::{CheckedBatch, CheckedRecords, ValidationError};
 
 use crate::context::{Context, Timer};
 use crate::coordinators::verifier::{Verdicts, Verifier};
 use crate::interface::effect::Effect;
 use crate::interface::input::{ConnectionId, Origin, Request, RequestId};
-use crate::metadata::Viewer;
 use crate::primitives::id_map::IdMap;
 use crate::primitives::time::Mono;
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, Waiter};
@@ -105,14 +104,14 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         let id = request.id;
-        let report = restore::mirror_report(&body);
+        let report = restore::mirror_report(request, &body);
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
         if pending.open_slots == 0 {
             return pending.finish(cx);
         }
 
-        if Viewer::of(request).is_restore() {
-            return self.append_restored(Admission { pending, jobs }, report, replicas, cx);
+        if let Some(report) = report {
+            pending.pass_on(report, replicas, cx);
         }
 
         pending.client_id = request.client_id.take();
@@ -139,7 +138,7 @@ impl Produces {
     pub(crate) fn on_records_checked(
         &mut self,
         ticket: Ticket,
-        results: Vec<Result<CheckedBatch, ValidationError>>,
+        results: Vec<Result<CheckedRecords, ValidationError>>,
         replicas: &mut Replicas,
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
@@ -216,10 +215,14 @@ impl Produces {
 
         let mut done = Vec::new();
         for slot in 0..pending.slots.len() {
+            let waiter = ProduceSlot { request: id, slot };
             match pending.slots[slot].start_append() {
                 None => {}
                 Some(Err(error)) => pending.reject_records(slot, error, replicas, cx),
-                Some(Ok(batch)) => pending.append(ProduceSlot { request: id, slot }, batch, replicas, &mut done, cx),
+                Some(Ok(CheckedRecords::Produced(batch))) => pending.append(waiter, batch, replicas, &mut done, cx),
+                Some(Ok(CheckedRecords::Copied(copies))) => {
+                    pending.append_copies(waiter, copies, replicas, &mut done, cx)
+                }
             }
         }
 

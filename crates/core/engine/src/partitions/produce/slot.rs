@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::produce_response::{NodeEndpoint, PartitionProduceResponse};
-use ottla_protocol::records::{BatchSummary, CheckedBatch, ValidationError};
+use ottla_protocol::records::{BatchSummary, CheckedRecords, ValidationError};
 
 use crate::replica::{Acked, TransactionCheck};
 
@@ -25,7 +25,7 @@ pub(super) struct Slot {
 pub(super) enum Progress {
     /// The batch has a validation job. The jobs are in the order of their slots.
     Checking,
-    Checked(Result<CheckedBatch, ValidationError>),
+    Checked(Result<CheckedRecords, ValidationError>),
     Appending,
     /// The result of the append, and the log start offset at that time if the replica still exists.
     Acked(Acked, Option<Offset>),
@@ -50,13 +50,17 @@ impl Slot {
         !matches!(self.progress, Progress::Acked(..) | Progress::Failed(_))
     }
 
-    /// Returns the summary of a valid batch that has yet to be appended.
+    /// Returns the summary of a producer's valid batch that has yet to be appended.
     pub(super) const fn summary(&self) -> Option<&BatchSummary> {
-        if let Progress::Checked(Ok(batch)) = &self.progress { Some(&batch.summary) } else { None }
+        if let Progress::Checked(Ok(CheckedRecords::Produced(batch))) = &self.progress {
+            Some(&batch.summary)
+        } else {
+            None
+        }
     }
 
     /// Takes the result of the validation. Returns `None` if the partition has already been rejected.
-    pub(super) fn start_append(&mut self) -> Option<Result<CheckedBatch, ValidationError>> {
+    pub(super) fn start_append(&mut self) -> Option<Result<CheckedRecords, ValidationError>> {
         if !self.is_open() {
             return None;
         }

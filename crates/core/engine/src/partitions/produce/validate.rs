@@ -11,14 +11,16 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::records::{PrecheckedBatch, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition};
+use ottla_protocol::records::{
+    CheckedRecords, PrecheckedBatch, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition,
+};
 use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
 use super::slot::{Progress, Slot};
 use super::{PendingProduce, Stage};
 use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
-use crate::interface::effect::CheckJob;
+use crate::interface::effect::{CheckJob, CheckRules};
 use crate::interface::input::{ConnectionId, Request};
 use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal};
 use crate::replica::{Acks, Replicas, TransactionCheck};
@@ -38,7 +40,9 @@ pub(super) fn admit(
     replicas: &Replicas,
     cx: &mut Context<'_>,
 ) -> Admission {
-    let acks = Acks::from_wire(body.acks);
+    let prechecked = core::mem::take(&mut request.prechecked).into_iter();
+    let viewer = Viewer::of(request);
+    let acks = Acks::from_wire(body.acks).filter(|acks| *acks == Acks::All || !viewer.is_restore());
     let partition_count = body.topic_data.iter().map(|topic| topic.partition_data.len()).sum();
     let mut pending = Box::new(PendingProduce {
         id: request.id,
@@ -62,11 +66,11 @@ pub(super) fn admit(
     let mut admitter = Admitter {
         pending: &mut pending,
         jobs: Vec::new(),
-        prechecked: core::mem::take(&mut request.prechecked).into_iter(),
+        prechecked,
         logs: (partition_count > 1).then(OrdSet::new),
         replicas,
         is_registry: request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID),
-        viewer: Viewer::of(request),
+        viewer,
     };
     for topic in &mut body.topic_data {
         admitter.topic(topic, acks.is_some(), request, cx);
@@ -143,26 +147,32 @@ impl Admitter<'_> {
 
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
+        if self.viewer.is_restore() {
+            let previous_end = previous_end(&data)?;
+            self.jobs.push(CheckJob { records: records.clone(), rules: CheckRules::Copy });
+            self.add_slot(Some(log), Progress::Checking, Some(previous_end));
+            return Ok(());
+        }
+
         let rules = rules(&replica.config, &cx.config.memory, self.pending.version, cx.now.wall);
         let schema_rules = schema_rules(&replica.config, &replica.name.topic);
 
-        let is_ordinary = schema_rules.is_none() && !self.is_registry && !self.viewer.is_restore();
+        let is_ordinary = schema_rules.is_none() && !self.is_registry;
         if is_ordinary
             && let Some(prechecked) = self.prechecked.find(|batch| batch.is_from(records))
             && let Some(batch) = prechecked.accept(&rules)
         {
-            self.add_slot(Some(log), Progress::Checked(Ok(batch)), None);
+            self.add_slot(Some(log), Progress::Checked(Ok(CheckedRecords::Produced(batch))), None);
             return Ok(());
         }
 
         let conditional = if self.is_registry { split_condition(records) } else { None };
         let (expected_offset, records) = match conditional {
             Some((expected, records)) => (Some(expected), records),
-            None if self.viewer.is_restore() => (Some(previous_end(&data)?), records.clone()),
             None => (None, records.clone()),
         };
 
-        self.jobs.push(CheckJob { records, rules, schema_rules });
+        self.jobs.push(CheckJob { records, rules: CheckRules::Topic(rules, schema_rules) });
         self.add_slot(Some(log), Progress::Checking, expected_offset);
         Ok(())
     }

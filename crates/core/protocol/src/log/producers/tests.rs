@@ -270,3 +270,23 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_foreign_producer_is_remembered_only_while_its_transaction_is_open() {
+    let id = crate::records::foreign_producer(ID);
+    let copied =
+        |batch: BatchSummary| BatchSummary { producer: batch.producer.map(|it| ProducerBatch { id, ..it }), ..batch };
+    let end = EndTxn { producer_id: id, ..marker(0, 0) };
+
+    let mut table = table(&[(copied(batch(0, 0, 1)), 0)]);
+    table.apply_marker(&end, Offset::new(1));
+    table.insert(id, ProducerState::new(ProducerEpoch::new(0)));
+    assert!(table.is_empty());
+
+    table.apply(&copied(transactional(0, 1, 1)), Offset::new(2));
+    assert_eq!(table.first_open_transaction(), Some((Offset::new(2), id)));
+
+    assert_eq!(table.apply_marker(&end, Offset::new(3)), Some(Offset::new(2)));
+    assert!(table.is_empty());
+    assert_eq!(table.first_unstable_offset(Offset::new(3)), Some(Offset::new(2)));
+}

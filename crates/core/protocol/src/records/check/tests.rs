@@ -182,6 +182,12 @@ fn producer_id_requires_epoch_and_sequence() {
 }
 
 #[test]
+fn a_client_may_not_use_the_producer_id_of_a_copy() {
+    assert!(check(&idempotent_batch((1 << 62) - 1, 0, 0), &RULES).is_ok());
+    assert_eq!(code(&idempotent_batch(1 << 62, 0, 0), &RULES), ErrorCode::InvalidRecord);
+}
+
+#[test]
 fn only_the_broker_sets_log_append_time() {
     let mut builder = BatchBuilder::new().log_append_time(NOW);
     builder.push(&record(0));

@@ -28,7 +28,7 @@ use std::task::Waker;
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, Properties};
-use ottla_engine::effect::{Effect, SecurityChange};
+use ottla_engine::effect::{CheckRules, Effect, SecurityChange};
 use ottla_engine::input::{ConnectionId, Input, RequestId};
 use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
@@ -564,7 +564,11 @@ impl Machine {
             }
             Effect::CheckRecords(ticket, mut jobs) => {
                 if self.plan.bug == InjectedBug::SchemasAreNotValidated {
-                    jobs.iter_mut().for_each(|job| job.schema_rules = None);
+                    for job in &mut jobs {
+                        if let CheckRules::Topic(_, schema_rules) = &mut job.rules {
+                            *schema_rules = None;
+                        }
+                    }
                 }
                 self.schedule_checks(now, PendingChecks::new(ticket, jobs), Tier::Inline);
             }
