@@ -15,10 +15,8 @@ from harness.paths import ROOT, WORK_DIR, run
 
 pytestmark = [pytest.mark.upgrade, pytest.mark.soak, pytest.mark.needs("go", "java", "mvn")]
 
-# The oldest commit whose formats docs/reference/versions.md lists.
-OLDEST_COMMIT = "5f4fbace0321cf2fa906efe3f53cf46d1fc7dcf5"
-# The last version that did not flush before it acknowledged a record.
-LAST_COMMIT_WITHOUT_FLUSHES = "53aa28131613b4e6f9f9b0b91efe5c939ad2dd88"
+# The oldest version that docs/reference/versions.md supports.
+OLDEST_COMMIT = "53aa28131613b4e6f9f9b0b91efe5c939ad2dd88"
 IDLE_GROUP = "idle-group"
 # kafka-configs arguments -> a dynamic config
 CONFIGS = {
@@ -28,14 +26,6 @@ CONFIGS = {
 }
 # Roll segments often, so that each version compacts what the other one wrote.
 COMPACTION_CONFIG = "segment.ms=2000"
-
-
-def pytest_generate_tests(metafunc):
-    chosen = metafunc.config.option.upgrade_from
-    sources = {"oldest": OLDEST_COMMIT, "without_flushes": LAST_COMMIT_WITHOUT_FLUSHES}
-    if chosen:
-        sources = {"chosen": chosen}
-    metafunc.parametrize("source", sources.values(), ids=sources)
 
 
 def test_upgrade_and_rollback(old_binary, binary, load_clients, directory):
@@ -62,7 +52,8 @@ def test_upgrade_and_rollback(old_binary, binary, load_clients, directory):
 
 
 @pytest.fixture
-def old_binary(source):
+def old_binary(request):
+    source = request.config.option.upgrade_from or OLDEST_COMMIT
     return pathlib.Path(source).resolve() if os.path.isfile(source) else build(source)
 
 

@@ -44,7 +44,6 @@ impl Controller {
         if metadata.is_new_cluster() {
             self.bootstrap(metadata.bootstrap_records()?);
         } else {
-            self.finalize_unknown_features();
             self.initialize_auto_replication(ClusterAge::Existing);
         }
 

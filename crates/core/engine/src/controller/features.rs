@@ -8,7 +8,7 @@ use ottla_protocol::messages::{FeatureLevelRecord, MetadataRecord};
 use super::Controller;
 use super::auto_replication::ClusterAge;
 use crate::config::{ConfigMap, Layers, MIN_INSYNC_REPLICAS, broker, format_value};
-use crate::metadata::{ConfigResource, ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, ResourceType};
+use crate::metadata::{ConfigResource, ELR_VERSION, FEATURES, KRAFT_VERSION, ResourceType};
 
 impl Controller {
     /// Writes a new cluster's first records: the bootstrap metadata from formatting if present, otherwise the latest
@@ -19,7 +19,10 @@ impl Controller {
                 self.emit(record);
             }
         } else if self.image.features.is_empty() {
-            self.finalize(FEATURES.iter());
+            for feature in FEATURES.iter().filter(|feature| feature.name != KRAFT_VERSION) {
+                let name = feature.name.to_string();
+                self.emit(FeatureLevelRecord { name, feature_level: feature.max, ..Default::default() });
+            }
         } else {
             for record in self.image.to_records() {
                 self.emit_without_replay(record);
@@ -28,30 +31,6 @@ impl Controller {
 
         self.initialize_auto_replication(ClusterAge::New);
         self.ensure_cluster_min_insync_replicas();
-    }
-
-    /// After an upgrade, finalizes the features that this node's previous version did not know. These are the features
-    /// missing from the node's previous controller registration (early Ottla versions registered only
-    /// `metadata.version`). Does nothing unless `metadata.version` is at its latest level.
-    ///
-    /// A feature that Apache Kafka left at level 0 is not raised; that is the operator's decision.
-    pub(crate) fn finalize_unknown_features(&mut self) {
-        let Some(previous) = self.image.controllers.get(&self.node()) else { return };
-        let is_new = |feature: &&Feature| !previous.features.iter().any(|known| known.name == feature.name);
-        let new: Vec<&Feature> = FEATURES.iter().filter(is_new).collect();
-        if !new.is_empty() && self.image.feature_level(METADATA.name) == METADATA.max {
-            self.finalize(new.into_iter());
-            self.ensure_cluster_min_insync_replicas();
-        }
-    }
-
-    fn finalize(&mut self, features: impl Iterator<Item = &'static Feature>) {
-        for feature in features.filter(|feature| feature.name != KRAFT_VERSION) {
-            if self.image.feature_level(feature.name) == 0 {
-                let name = feature.name.to_string();
-                self.emit(FeatureLevelRecord { name, feature_level: feature.max, ..Default::default() });
-            }
-        }
     }
 
     /// Returns whether ELR is enabled. If so, all brokers must use the same `min.insync.replicas`, because the
@@ -101,35 +80,5 @@ impl Controller {
             None => return None,
         };
         (configured.trim() != effective).then_some((configured, effective))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use alloc::sync::Arc;
-
-    use ottla_protocol::messages::RegisterControllerRecord;
-    use ottla_protocol::messages::register_controller_record::ControllerFeature;
-
-    use super::*;
-    use crate::config::NodeConfig;
-    use crate::metadata::Image;
-
-    #[test]
-    fn feature_left_at_level_0_by_apache_kafka_is_not_raised() {
-        let mut image = Image::default();
-        let level =
-            FeatureLevelRecord { name: METADATA.name.into(), feature_level: METADATA.max, ..Default::default() };
-        let known = |name: &str| ControllerFeature { name: name.into(), ..Default::default() };
-        let previous = RegisterControllerRecord {
-            controller_id: 1,
-            features: FEATURES.iter().map(|feature| known(feature.name)).collect(),
-            ..Default::default()
-        };
-        image.replay(&level.into()).unwrap();
-        image.replay(&previous.into()).unwrap();
-        let mut controller = Controller::new(image, Arc::new(NodeConfig::default()), Arc::default(), 1, 1);
-        controller.finalize_unknown_features();
-        assert!(controller.take_records().is_empty());
     }
 }

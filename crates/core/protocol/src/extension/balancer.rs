@@ -43,12 +43,10 @@ pub struct BalancerStatus {
     /// `ottla.balancer.excluded.topics`.
     pub excluded_topics: Vec<String>,
     /// The registered brokers that are not up, with their conditions.
-    #[serde(default)]
     pub conditions: Vec<(i32, BrokerCondition)>,
     /// The unfenced brokers and the voters that have not reported back since maintenance was last requested, or since
     /// this controller became active, and the leaders that a follower has yet to reach. Their conditions may be
     /// outdated.
-    #[serde(default)]
     pub unconfirmed: Vec<i32>,
     /// The brokers that have been down, stalled or crashing for so long that their replicas are replaced.
     pub gone: Vec<i32>,

@@ -38,7 +38,6 @@ pub struct Report {
     /// The clients.
     pub clients: Vec<Client>,
     /// The latest failed logins, newest first. They need DESCRIBE on the cluster.
-    #[serde(default)]
     pub failed_logins: Vec<FailedLogin>,
     /// The number of further clients that match the query.
     pub omitted: usize,
@@ -70,10 +69,8 @@ pub struct Client {
     /// The time of the last request.
     pub last_seen_ms: i64,
     /// The time of the first request on the newest connection.
-    #[serde(default)]
     pub last_connected_ms: i64,
     /// The time of this description. Compare the other times with it, because the reader's clock may differ.
-    #[serde(default)]
     pub reported_at_ms: i64,
     /// Requests of all kinds.
     pub requests_per_second: f64,
@@ -93,7 +90,6 @@ pub struct Client {
     pub errors: Vec<ClientError>,
     /// Its subscriptions to topics that do not exist. With the group protocols of KIP-848 and KIP-932, a consumer gets
     /// no error for them.
-    #[serde(default)]
     pub missing_subscriptions: Vec<Subscription>,
     /// Whether it has more addresses, libraries, groups or topics than are listed.
     pub is_truncated: bool,
@@ -127,7 +123,6 @@ pub struct ProducedTopic {
     /// The lowest of the recent batches' largest timestamps.
     pub oldest_timestamp_ms: Option<i64>,
     /// Whether the topic's retention had already passed for that timestamp.
-    #[serde(default)]
     pub is_past_retention: bool,
 }
 
@@ -160,12 +155,10 @@ pub struct ClientError {
     /// The `transactional.id`, for an error of a request about one.
     pub transactional_id: Option<String>,
     /// The broker that returned it last.
-    #[serde(default)]
     pub broker: i32,
     /// The size of the largest batch that got this error.
     pub batch_bytes: Option<u32>,
     /// Whether the error says that the topic is unknown, and the topic still does not exist.
-    #[serde(default)]
     pub is_topic_missing: bool,
     /// The number of occurrences.
     pub count: u64,

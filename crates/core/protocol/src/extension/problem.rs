@@ -295,15 +295,12 @@ pub struct BudgetProblem {
     /// The estimated memory of this kind of state.
     pub used_bytes: u64,
     /// The estimated memory of all kinds that count toward the limit.
-    #[serde(default)]
     pub total_bytes: u64,
     /// The limit.
     pub max_bytes: u64,
     /// The size of the whole memory pool.
-    #[serde(default)]
     pub pool_bytes: u64,
     /// For segments, the partition that has the most.
-    #[serde(default)]
     pub top_partition: Option<PartitionName>,
     /// The client that has added the most since half of the limit was in use.
     pub top_client: Option<String>,

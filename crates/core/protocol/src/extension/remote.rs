@@ -42,10 +42,8 @@ pub struct BackupStatus {
     /// The brokers' errors, and what the backup is waiting for.
     pub obstacles: Vec<String>,
     /// The number of the latest restore point, or 0.
-    #[serde(default)]
     pub restore_point: u64,
     /// The deleted topics that can be restored and that the user may describe, latest first.
-    #[serde(default)]
     pub deleted_topics: Vec<DeletedTopic>,
     /// What the latest purge could not remove, up to 1,000 entries. Absent if no purge has looked for that.
     #[serde(default)]

@@ -169,9 +169,7 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
             let committed = field.and_then(|(_, field)| {
                 let (epoch, offset) = field.split_first_chunk()?;
                 let epoch = LeaderEpoch::from_wire(i32::from_be_bytes(*epoch));
-                // An older Ottla broker reports only the epoch.
-                let offset = offset.first_chunk().and_then(|it| Offset::from_wire(i64::from_be_bytes(*it)));
-                Some(LogEnd { epoch, offset: offset.unwrap_or(Offset::ZERO) })
+                Some(LogEnd { epoch, offset: Offset::from_wire(i64::from_be_bytes(*offset.first_chunk()?))? })
             });
             Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, committed })
         }

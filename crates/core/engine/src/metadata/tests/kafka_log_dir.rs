@@ -1,5 +1,4 @@
-//! Tests that open metadata logs written by Apache Kafka or by an early Ottla version (see
-//! `testdata/cluster_metadata`).
+//! Tests that open metadata logs written by Apache Kafka (see `testdata/cluster_metadata`).
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,8 +20,6 @@ const FORMAT: &[u8] = include_bytes!("../../../testdata/cluster_metadata/0000000
 const BOOTSTRAP: &[u8] = include_bytes!("../../../testdata/cluster_metadata/bootstrap.checkpoint");
 /// The log of an Apache Kafka node that shut down cleanly.
 const STOPPED: &[u8] = include_bytes!("../../../testdata/cluster_metadata/stopped.log");
-/// The log of an Ottla node that finalized only `metadata.version`.
-const OTTLA: &[u8] = include_bytes!("../../../testdata/cluster_metadata/ottla.log");
 const SNAPSHOT: &[u8] = include_bytes!("../../../testdata/cluster_metadata/00000000000000000039-0000000001.checkpoint");
 const QUORUM_STATE: &[u8] = include_bytes!("../../../testdata/cluster_metadata/quorum-state");
 
@@ -175,19 +172,4 @@ fn last_known_leader_is_elected_when_elr_is_empty() {
         [(Some(NodeId::new(1)), 0), (Some(NodeId::new(1)), 1)],
         "the last known leader may lack records, so it is marked as recovering"
     );
-}
-
-/// An early Ottla version finalized only `metadata.version`. The other features matter if Apache Kafka later runs on
-/// this cluster's data. For example, Kafka rejects KIP-848 consumers unless `group.version` is finalized.
-#[test]
-fn older_ottla_cluster_finalizes_missing_features_on_startup() {
-    let newest = Node::new().image().features.clone();
-    assert_eq!(newest.get("group.version"), Some(&1));
-    let mut node = Node::on(disk_with(OTTLA, None), &[]);
-    node.start();
-    assert_eq!((orders(&node).len(), &node.image().features), (1, &newest));
-    assert!(node.image().configs.get(&ConfigResource::cluster()).contains_key("min.insync.replicas"));
-    node.events.clear();
-    node.crash(true);
-    assert!(!node.committed_types().contains(&"FEATURE_LEVEL_RECORD"), "features are finalized only once");
 }

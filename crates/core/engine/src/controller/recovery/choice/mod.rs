@@ -102,13 +102,6 @@ impl Candidate<'_> {
         self.end()?.epoch.or_else(|| self.committed()?.epoch)
     }
 
-    /// Returns the high watermark, unless an older broker has left it out, or has reported only its epoch.
-    fn high_watermark(&self) -> Option<Offset> {
-        let committed = self.committed()?;
-        let has_only_epoch = committed.epoch.is_some() && committed.offset == Offset::ZERO;
-        (!has_only_epoch).then_some(committed.offset)
-    }
-
     /// Returns the end of the records up to `epoch`. Fails with the query that must be sent first.
     fn end_up_to(&self, epoch: Option<LeaderEpoch>) -> Result<LogEnd, Choice> {
         let end = self.end().unwrap_or_default();
@@ -139,7 +132,7 @@ impl Candidate<'_> {
 
     /// Returns whether the records below `offset` are known to be those of the last leader.
     fn is_verified_up_to(&self, offset: Offset, anchor: LogEnd) -> Result<bool, Choice> {
-        let has_committed = self.high_watermark().map_or(self.was_complete, |high_watermark| high_watermark >= offset);
+        let has_committed = self.committed().map_or(self.was_complete, |committed| committed.offset >= offset);
         Ok(has_committed || (anchor.offset >= offset && self.contains(anchor)?))
     }
 }

@@ -167,12 +167,10 @@ fn a_log_that_has_deleted_the_same_records_as_an_emptied_log_is_not_disputed() {
 }
 
 #[test]
-fn a_complete_log_of_an_older_broker_is_not_disputed_for_lack_of_a_high_watermark() {
+fn a_complete_log_is_not_disputed_for_lack_of_a_high_watermark() {
     let end = LogEnd { epoch: Some(LeaderEpoch::new(5)), offset: Offset::new(148) };
-    for committed in [None, Some(LogEnd { offset: Offset::ZERO, ..end })] {
-        let logs = [(ReplicaLog::Online { end, committed }, true), (log(None, 101, None), false)];
-        assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(0))));
-    }
+    let logs = [(ReplicaLog::Online { end, committed: None }, true), (log(None, 101, None), false)];
+    assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(0))));
 }
 
 #[test]
