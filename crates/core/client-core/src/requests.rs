@@ -6,11 +6,10 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
-use ottla_protocol::extension::forecast::{ForecastRequest, read_forecasts};
-use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
+use ottla_protocol::extension::forecast::ForecastRequest;
+use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_protocol::log::Forecast;
@@ -114,7 +113,8 @@ pub fn forecast<'a>(
 pub fn forecasts(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, Result<Vec<Forecast>, ErrorCode>> {
     let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
     flatten(topics, |partition| {
-        let forecasts = check(partition.error_code).map(|()| read_forecasts(&partition.unknown_tagged_fields));
+        let forecasts = check(partition.error_code)
+            .map(|()| FORECASTS_TAG.read(&partition.unknown_tagged_fields).unwrap_or_default());
         (partition.partition_index, forecasts)
     })
 }
@@ -143,7 +143,7 @@ pub fn fetch<'a>(
         ..Default::default()
     };
 
-    request.unknown_tagged_fields.push(INSPECTION_TAG, Bytes::new());
+    INSPECTION_TAG.mark(&mut request.unknown_tagged_fields);
     VersionedRequest::at_most(LAST_FETCH_VERSION_WITH_NAMES, request)
 }
 
@@ -156,8 +156,8 @@ pub fn offset_fetch(group_ids: Vec<String>) -> VersionedRequest {
         let request = if version >= FIRST_VERSION_WITH_GROUPS {
             let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
             let mut request = OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() };
-            request.unknown_tagged_fields.push(LIST_UNCOMMITTED_TAG, Bytes::new());
-            request.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, Bytes::new());
+            LIST_UNCOMMITTED_TAG.mark(&mut request.unknown_tagged_fields);
+            BRIEF_RESPONSE_TAG.mark(&mut request.unknown_tagged_fields);
             request
         } else {
             OffsetFetchRequest { group_id: ids.next().unwrap_or_default(), topics: None, ..Default::default() }

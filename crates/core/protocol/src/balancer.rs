@@ -1,7 +1,5 @@
 //! The configs with which nodes and commands manage the placement of replicas (ADR 0034).
 
-use crate::extension::tags::WRITE_RATE_TAG;
-
 /// The cluster-wide config with which replicas, `min.insync.replicas` and self-healing follow the size of the cluster
 /// (ADR 0045).
 pub const AUTO_REPLICATION: &str = "ottla.auto.replication.enable";
@@ -15,13 +13,6 @@ pub const REMOVED_LOG_DIRS: &str = "ottla.removed.log.dirs";
 pub const FILLING_BROKERS: &str = "ottla.balancer.filling.brokers";
 /// The topic config that lists the partitions that the balancer is moving.
 pub const MOVING_PARTITIONS: &str = "ottla.balancer.moving.partitions";
-
-/// Returns the value of a [`WRITE_RATE_TAG`] among a partition's tagged fields, or 0.
-#[must_use]
-pub fn write_rate(partition: &crate::messages::describe_log_dirs_response::DescribeLogDirsPartition) -> u64 {
-    let field = partition.unknown_tagged_fields.iter().find(|(tag, _)| *tag == WRITE_RATE_TAG);
-    field.and_then(|(_, value)| value.first_chunk().copied()).map_or(0, u64::from_be_bytes)
-}
 
 /// Returns whether one of the `patterns` of `ottla.balancer.excluded.topics` matches a topic. A pattern is a name, or a
 /// prefix followed by `*`.

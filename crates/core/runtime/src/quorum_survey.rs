@@ -3,7 +3,6 @@
 use ottla_engine::quorum_recovery::{Peer, PeerState, build_status_request};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::quorum::MemberStatus;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
 use ottla_protocol::messages::{DescribeClusterResponse, FetchResponse, RequestBody, ResponseBody};
@@ -42,9 +41,8 @@ fn controller_state(response: &FetchResponse) -> Result<PeerState, ErrorCode> {
         return Err(code);
     }
 
-    let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MEMBER_STATUS_TAG);
-    let Some((_, data)) = field else { return Ok(PeerState::Unknown) };
-    MemberStatus::decode(data).map(PeerState::Member).ok_or(ErrorCode::CorruptMessage)
+    let status = MEMBER_STATUS_TAG.try_read(&response.unknown_tagged_fields).or(Err(ErrorCode::CorruptMessage))?;
+    Ok(status.map_or(PeerState::Unknown, PeerState::Member))
 }
 
 fn broker_state(response: &DescribeClusterResponse, cluster_id: &str) -> Result<PeerState, ErrorCode> {

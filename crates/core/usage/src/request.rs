@@ -113,9 +113,7 @@ impl RequestSummary {
                 &format!("{} {}", request.client_software_name, request.client_software_version),
             )),
             RequestBody::Produce(it) => produce_detail(it),
-            RequestBody::Fetch(it) if it.unknown_tagged_fields.iter().any(|(tag, _)| tag == INSPECTION_TAG) => {
-                Detail::Inspection
-            }
+            RequestBody::Fetch(it) if INSPECTION_TAG.is_in(&it.unknown_tagged_fields) => Detail::Inspection,
             RequestBody::Fetch(it) => Detail::Fetch { is_read_committed: it.isolation_level == 1 },
             RequestBody::JoinGroup(it) => group(&it.group_id),
             RequestBody::Heartbeat(it) => group(&it.group_id),

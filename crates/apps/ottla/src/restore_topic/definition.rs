@@ -7,7 +7,7 @@ use ottla_client::admin::{ConfigResource, ConfigSource};
 use ottla_client::{Admin, Error, ErrorCode, Result, Target};
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_protocol::extension::tags::{DELETED_TOPIC_ID_TAG, FIRST_EPOCH_TAG};
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LeaderEpoch, TopicId};
 use ottla_protocol::messages::CreateTopicsRequest;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::create_topics_response::CreatableTopicResult;
@@ -148,9 +148,9 @@ impl<'a> Definition<'a> {
             ..Default::default()
         };
 
-        topic.unknown_tagged_fields.push(FIRST_EPOCH_TAG, self.first_leader_epoch.to_be_bytes().to_vec().into());
+        FIRST_EPOCH_TAG.write(&LeaderEpoch::new(self.first_leader_epoch), &mut topic.unknown_tagged_fields);
         if let Some(id) = self.deleted_id {
-            topic.unknown_tagged_fields.push(DELETED_TOPIC_ID_TAG, id.to_bytes().to_vec().into());
+            DELETED_TOPIC_ID_TAG.write(&id, &mut topic.unknown_tagged_fields);
         }
         CreateTopicsRequest { topics: vec![topic], timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() }
     }

@@ -3,7 +3,6 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
@@ -70,8 +69,8 @@ impl DirAssignments {
 
             let mut partition = PartitionData { partition_index: log.partition.get(), ..Default::default() };
             if let Some(count) = min_remaining {
-                let field = i32::try_from(count).unwrap_or(i32::MAX).to_be_bytes();
-                partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG, Bytes::copy_from_slice(&field));
+                MIN_REMAINING_ISR_TAG
+                    .write(&u32::try_from(count).unwrap_or(u32::MAX), &mut partition.unknown_tagged_fields);
             }
 
             directories.entry(directory).or_default().entry(log.topic_id).or_default().push(partition);

@@ -7,7 +7,6 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::extension::status::BrokerCondition;
@@ -155,11 +154,10 @@ impl Heartbeats {
         }
         self.awaits_followers = maintenance.is_some() && self.has_unseen_follower(shared, cx);
         if self.awaits_followers {
-            request.unknown_tagged_fields.push(AWAITS_FOLLOWERS_TAG, Bytes::new());
+            AWAITS_FOLLOWERS_TAG.mark(&mut request.unknown_tagged_fields);
         }
 
-        let state_bytes = cx.budgets.bytes_besides_metadata().to_be_bytes();
-        request.unknown_tagged_fields.push(STATE_BYTES_TAG, Bytes::copy_from_slice(&state_bytes));
+        STATE_BYTES_TAG.write(&cx.budgets.bytes_besides_metadata(), &mut request.unknown_tagged_fields);
 
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }

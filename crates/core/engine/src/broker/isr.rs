@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
@@ -166,7 +167,7 @@ fn partition_data(proposal: &IsrProposal) -> PartitionData {
     };
 
     if let Some(loss) = proposal.loss {
-        loss.write(&mut data.unknown_tagged_fields);
+        LOSS_REPORT_TAG.write(&loss, &mut data.unknown_tagged_fields);
     }
     data
 }

@@ -21,6 +21,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::loss::Loss;
+use ottla_protocol::extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::AlterPartitionRequest;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData as Proposal};
@@ -77,7 +78,7 @@ impl Controller {
             ..partition.clone()
         };
 
-        if let Some(loss) = Loss::read(&proposal.unknown_tagged_fields) {
+        if let Some(loss) = LOSS_REPORT_TAG.read(&proposal.unknown_tagged_fields) {
             // Whatever the leader's clock says, no operator has seen this loss yet.
             let unseen = Timestamp::new(self.layers().losses_acknowledged_until().get().saturating_add(1));
             next.losses.add(Loss { detected_at: loss.detected_at.max(unseen), ..loss });

@@ -99,9 +99,8 @@ impl Controller {
         requested: &RequestedPartition,
         now: Mono,
     ) -> Result<(), ErrorCode> {
-        let field = requested.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MIN_REMAINING_ISR_TAG);
-        let Some((_, field)) = field else { return Ok(()) };
-        let min_remaining = field.first_chunk().map(|it| u32::from_be_bytes(*it)).ok_or(ErrorCode::InvalidRequest)?;
+        let min_remaining = MIN_REMAINING_ISR_TAG.try_read(&requested.unknown_tagged_fields);
+        let Some(min_remaining) = min_remaining.or(Err(ErrorCode::InvalidRequest))? else { return Ok(()) };
         let log = LogId { topic_id, partition: PartitionId::new(requested.partition_index) };
         let Some(partition) = self.image.partition(log).filter(|it| it.isr.contains(&node)) else { return Ok(()) };
 

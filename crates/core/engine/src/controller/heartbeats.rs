@@ -63,7 +63,7 @@ impl Controller {
 
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
         if let Some(history) = self.histories.get_mut(&node) {
-            history.awaits_followers = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == AWAITS_FOLLOWERS_TAG);
+            history.awaits_followers = AWAITS_FOLLOWERS_TAG.is_in(&request.unknown_tagged_fields);
             history.state_bytes = reported_state_bytes(request);
         }
 
@@ -218,7 +218,5 @@ impl Controller {
 
 /// Returns the value of [`STATE_BYTES_TAG`], or 0 for a broker of Apache Kafka. The limit keeps sums from overflowing.
 fn reported_state_bytes(request: &BrokerHeartbeatRequest) -> u64 {
-    let field = request.unknown_tagged_fields.iter().find(|(tag, _)| *tag == STATE_BYTES_TAG);
-    let bytes = field.and_then(|(_, value)| value.first_chunk()).map_or(0, |value| u64::from_be_bytes(*value));
-    bytes.min(u64::MAX / 4)
+    STATE_BYTES_TAG.read(&request.unknown_tagged_fields).unwrap_or(0).min(u64::MAX / 4)
 }

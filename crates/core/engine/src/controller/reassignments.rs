@@ -11,7 +11,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
+use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
@@ -161,8 +161,10 @@ impl Controller {
         };
 
         let mut response = ListPartitionReassignmentsResponse { error_message: None, topics, ..Default::default() };
-        if request.unknown_tagged_fields.iter().any(|(tag, _)| tag == BALANCER_STATUS_TAG) {
-            response.unknown_tagged_fields.push(BALANCER_STATUS_TAG, self.encode_balancer_status(raft, now));
+        if WANTS_BALANCER_STATUS_TAG.is_in(&request.unknown_tagged_fields)
+            && let Some(status) = self.reported_balancer_status(raft, now)
+        {
+            BALANCER_STATUS_TAG.write(&status, &mut response.unknown_tagged_fields);
         }
 
         response

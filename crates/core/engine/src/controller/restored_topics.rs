@@ -24,22 +24,19 @@ pub(super) fn first_leader_epoch(topic: &CreatableTopic, overrides: &ConfigMap) 
         return Ok(LeaderEpoch::new(0));
     }
 
-    let field = topic.unknown_tagged_fields.iter().find(|(tag, _)| *tag == FIRST_EPOCH_TAG);
-    let Some((_, bytes)) = field else { return Ok(LeaderEpoch::new(0)) };
-
-    match bytes.first_chunk().copied().map(i32::from_be_bytes) {
-        Some(epoch @ 0..=MAX_FIRST_EPOCH) => Ok(LeaderEpoch::new(epoch)),
-        Some(_) | None => Err(ApiError::new(ErrorCode::InvalidRequest, "The first leader epoch is out of range.")),
+    match FIRST_EPOCH_TAG.try_read(&topic.unknown_tagged_fields) {
+        Ok(None) => Ok(LeaderEpoch::new(0)),
+        Ok(Some(epoch)) if epoch.get() <= MAX_FIRST_EPOCH => Ok(epoch),
+        Ok(Some(_)) | Err(_) => {
+            Err(ApiError::new(ErrorCode::InvalidRequest, "The first leader epoch is out of range."))
+        }
     }
 }
 
 /// Returns the id of a new topic. It is `random`, unless the topic is a restore that undoes a deletion.
 pub(super) fn new_topic_id(random: TopicId, topic: &CreatableTopic, overrides: &ConfigMap) -> TopicId {
-    let field = topic.unknown_tagged_fields.iter().find(|(tag, _)| *tag == DELETED_TOPIC_ID_TAG);
-    match field.and_then(|(_, bytes)| bytes.first_chunk().copied()) {
-        Some(deleted) if overrides.contains_key(RESTORE_ID) => {
-            restored_topic_id(random, TopicId::from_u128(u128::from_be_bytes(deleted)))
-        }
+    match DELETED_TOPIC_ID_TAG.read(&topic.unknown_tagged_fields) {
+        Some(deleted) if overrides.contains_key(RESTORE_ID) => restored_topic_id(random, deleted),
         Some(_) | None => random,
     }
 }

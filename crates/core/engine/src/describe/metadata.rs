@@ -69,7 +69,7 @@ pub(crate) fn handle(view: View<'_>, request: &MetadataRequest) -> MetadataRespo
         if request.include_topic_authorized_operations { ALL_TOPIC_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
     let topics = match RequestedTopics::of(request, version) {
         RequestedTopics::All => {
-            let includes_hidden = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == HIDDEN_TOPICS_TAG);
+            let includes_hidden = HIDDEN_TOPICS_TAG.is_in(&request.unknown_tagged_fields);
             let viewer = if includes_hidden { Viewer::Broker } else { Viewer::of(view.request) };
             let visible = view.image.topics.iter().filter(|topic| viewer.sees(view.image, &topic.name));
             visible.map(|topic| describe_topic(view, topic, operations)).collect()

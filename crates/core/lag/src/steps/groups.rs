@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::rebalance::Restarts;
-use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG};
+use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeGroupsRequest, ListGroupsRequest, OffsetFetchResponse, ResponseBody};
 
@@ -69,10 +69,10 @@ impl GroupQuery {
             return;
         }
 
-        self.unmonitored = match response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG) {
-            Some((_, count)) => count[..].try_into().ok().map(u64::from_be_bytes),
+        self.unmonitored = match UNMONITORED_GROUPS_TAG.try_read(&response.unknown_tagged_fields) {
             // Apache Kafka lists all its groups.
-            None => Some(0),
+            Ok(count) => Some(count.unwrap_or(0)),
+            Err(_) => None,
         };
 
         let mut groups = Vec::from_iter(response.groups.into_iter().map(GroupListing::from));
@@ -177,15 +177,14 @@ impl Query for GroupQuery {
     fn next_request(&mut self, _: Now) -> Option<VersionedRequest> {
         Some(match self.tasks.last()? {
             Task::List { max_empty, .. } => {
-                let limit = max_empty.map_or_else(Vec::new, |max| max.to_be_bytes().to_vec());
                 let mut request = ListGroupsRequest::default();
-                request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, limit.into());
+                MONITORED_GROUPS_TAG.write(max_empty, &mut request.unknown_tagged_fields);
                 request.into()
             }
             // The members of a classic group can have any amount of data of their own.
             Task::Describe(index, ids) if GroupType::ALL[*index] == GroupType::Classic => {
                 let mut request = DescribeGroupsRequest { groups: ids.clone(), ..Default::default() };
-                request.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, Default::default());
+                BRIEF_RESPONSE_TAG.mark(&mut request.unknown_tagged_fields);
                 request.into()
             }
             Task::Describe(index, ids) => GroupType::ALL[*index].describe(ids.clone()),
@@ -213,14 +212,14 @@ fn describe(index: usize, ids: &[String]) -> impl Iterator<Item = Task> {
 /// Returns the restarts of each group by topic. The result has no groups if the coordinator cannot report restarts.
 fn read_restarts(response: &OffsetFetchResponse) -> BTreeMap<String, BTreeMap<Arc<str>, Restarts>> {
     let mut by_group = BTreeMap::new();
-    if response.unknown_tagged_fields.get(BRIEF_RESPONSE_TAG).is_none() {
+    if !BRIEF_RESPONSE_TAG.is_in(&response.unknown_tagged_fields) {
         return by_group;
     }
 
     for group in &response.groups {
         let mut by_topic = BTreeMap::new();
         for topic in &group.topics {
-            if let Some(restarts) = Restarts::read(&topic.unknown_tagged_fields) {
+            if let Some(restarts) = RESTARTS_TAG.read(&topic.unknown_tagged_fields) {
                 by_topic.insert(topic.name.as_str().into(), restarts);
             }
         }

@@ -8,12 +8,12 @@ use core::ops::Range;
 use ottla_client_core::{GroupType, MemberDescription};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::activity::Fetching;
-use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS, write_forecasts};
+use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS};
 use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::extension::rebalance::Restarts;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _, SharePartitionsRequest};
 use ottla_protocol::extension::share::SharePartitionReport;
-use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG};
+use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::log::{Deletion, Forecast, TimeLimit, WaitsFor};
 use ottla_protocol::messages::*;
@@ -168,7 +168,7 @@ impl Broker {
                 let groups = self.group_ids[..listed].iter().cloned().map(group).collect();
                 let mut response = ListGroupsResponse { groups, ..default() };
                 if let Some(count) = self.unmonitored.clone().or(left_out) {
-                    response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, count.into());
+                    response.unknown_tagged_fields.push(UNMONITORED_GROUPS_TAG.number, count.into());
                 }
                 response.into()
             }
@@ -294,7 +294,10 @@ impl Broker {
             OffsetFetchResponseTopics { name: "orders".into(), partitions: offsets.map(entry).collect(), ..default() };
         let mut topics = vec![topic];
         if let Some(span_ms) = self.restarts_span_ms {
-            Restarts { span_ms, client_id: default(), host: default() }.write(&mut topics[0].unknown_tagged_fields);
+            RESTARTS_TAG.write(
+                &Restarts { span_ms, client_id: default(), host: default() },
+                &mut topics[0].unknown_tagged_fields,
+            );
         }
         if self.has_uncommitted_topic {
             topics.push(OffsetFetchResponseTopics { name: "refunds".into(), ..default() });
@@ -303,7 +306,7 @@ impl Broker {
         let groups = request.groups.into_iter().map(|it| group(it.group_id)).collect();
         let mut response = OffsetFetchResponse { groups, ..default() };
         if let Some(max) = self.brief_groups {
-            response.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, default());
+            BRIEF_RESPONSE_TAG.mark(&mut response.unknown_tagged_fields);
             response.groups.iter_mut().skip(max).for_each(|it| it.error_code = ErrorCode::MessageTooLarge.code());
         }
         response
@@ -330,7 +333,7 @@ impl Broker {
                     let waits_for = if position.group == "7" { WaitsFor::ThisGroup } else { WaitsFor::OtherGroups };
                     Forecast { deletion, waits_for, ..default() }
                 });
-                write_forecasts(&Vec::from_iter(forecasts), &mut entry.unknown_tagged_fields);
+                FORECASTS_TAG.write(&Vec::from_iter(forecasts), &mut entry.unknown_tagged_fields);
             }
             entry
         });

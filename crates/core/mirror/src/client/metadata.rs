@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
@@ -39,7 +38,7 @@ impl Client<'_> {
     /// Returns the topics of the destination, whoever hides them.
     pub(crate) async fn metadata_with_hidden_topics(&self) -> Result<Metadata> {
         let mut request = all_topics();
-        request.unknown_tagged_fields.push(HIDDEN_TOPICS_TAG, Bytes::new());
+        HIDDEN_TOPICS_TAG.mark(&mut request.unknown_tagged_fields);
         self.request_metadata(Target::Any, request).await
     }
 

@@ -193,7 +193,7 @@ impl Client<'_> {
             let entries = partitions.iter().map(|partition| (metadata.log(partition), &chunks[partition]));
             let mut request = append_request(entries, BROKER_TIMEOUT_MS);
             if let Some(report) = report {
-                request.unknown_tagged_fields.push(MIRROR_REPORT_TAG, report.encode());
+                MIRROR_REPORT_TAG.write(report, &mut request.unknown_tagged_fields);
             }
 
             let names = Names::of(metadata, partitions);

@@ -1,11 +1,9 @@
 //! What only the active controller knows about self-healing (ADR 0034). With it, a client can compute the same plan.
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::status::{BrokerCondition, BrokerStatus};
-use crate::ErrorCode;
 
 /// `ottla.balancer.mode`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -72,20 +70,6 @@ pub struct VoterReplacement {
 }
 
 impl BalancerStatus {
-    /// Returns the data of a [`BALANCER_STATUS_TAG`](super::tags::BALANCER_STATUS_TAG).
-    #[must_use]
-    pub fn encode(&self) -> Bytes {
-        serde_json::to_vec(self).expect("the status has no maps").into()
-    }
-
-    /// Reads the result of [`Self::encode`].
-    ///
-    /// # Errors
-    /// CORRUPT_MESSAGE if the data is anything else.
-    pub fn decode(data: &[u8]) -> Result<Self, ErrorCode> {
-        serde_json::from_slice(data).map_err(|_| ErrorCode::CorruptMessage)
-    }
-
     /// Returns the status of a registered broker.
     #[must_use]
     pub fn broker(&self, id: i32) -> BrokerStatus {

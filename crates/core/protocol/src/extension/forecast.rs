@@ -2,9 +2,8 @@
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 
-use super::tags::FORECAST_TAG;
+use super::tags::WANTS_FORECASTS_TAG;
 use crate::ids::Offset;
-use crate::log::Forecast;
 use crate::wire::UnknownTags;
 
 /// How many positions a leader answers per request. It may ignore further ones.
@@ -32,7 +31,7 @@ impl<'a> ForecastRequest<'a> {
     /// Reads the request from a partition of ListOffsets. It ends after `max_positions`, or at a malformed one.
     #[must_use]
     pub fn read(fields: &'a UnknownTags, max_positions: usize) -> Option<Self> {
-        let mut field: &[u8] = fields.get(FORECAST_TAG)?;
+        let mut field: &[u8] = fields.get(WANTS_FORECASTS_TAG.number)?;
         let counts_bytes = field.try_get_u8().ok()? != 0;
         let positions = std::iter::from_fn(|| read_position(&mut field)).take(max_positions).collect();
         Some(Self { counts_bytes, positions })
@@ -49,7 +48,7 @@ impl<'a> ForecastRequest<'a> {
             field.put_slice(group.as_bytes());
         }
 
-        fields.push(FORECAST_TAG, Bytes::from(field));
+        fields.push(WANTS_FORECASTS_TAG.number, Bytes::from(field));
     }
 }
 
@@ -59,19 +58,6 @@ fn read_position<'a>(field: &mut &'a [u8]) -> Option<Position<'a>> {
     let (group, rest) = field.split_at_checked(len.into())?;
     *field = rest;
     Some(Position { offset, group: str::from_utf8(group).ok()? })
-}
-
-/// Reads the forecasts from a partition of a ListOffsets response. There are none if the leader runs Apache Kafka, or
-/// cannot tell at the moment.
-#[must_use]
-pub fn read_forecasts(fields: &UnknownTags) -> Vec<Forecast> {
-    fields.get(FORECAST_TAG).and_then(|field| serde_json::from_slice(field).ok()).unwrap_or_default()
-}
-
-/// Adds forecasts to a partition of a ListOffsets response.
-pub fn write_forecasts(forecasts: &[Forecast], fields: &mut UnknownTags) {
-    let field = serde_json::to_vec(forecasts).expect("a forecast has no maps");
-    fields.push(FORECAST_TAG, Bytes::from(field));
 }
 
 #[cfg(test)]
@@ -86,10 +72,10 @@ mod tests {
         assert_eq!(ForecastRequest::read(&whole, MAX_POSITIONS).unwrap().positions, positions);
         assert_eq!(ForecastRequest::read(&whole, 2).unwrap().positions, positions[..2]);
 
-        let field = whole.get(FORECAST_TAG).unwrap();
+        let field = whole.get(WANTS_FORECASTS_TAG.number).unwrap();
         for len in 0..field.len() {
             let mut truncated = UnknownTags::NONE;
-            truncated.push(FORECAST_TAG, field.slice(..len));
+            truncated.push(WANTS_FORECASTS_TAG.number, field.slice(..len));
             let read = ForecastRequest::read(&truncated, MAX_POSITIONS).unwrap_or_default();
             assert!(positions[..2].starts_with(&read.positions), "{len}: {read:?}");
         }

@@ -43,8 +43,7 @@ pub fn append_request<'a>(chunks: impl IntoIterator<Item = (LogId, &'a Chunk)>, 
     for (log, chunk) in chunks {
         let records = Some(chunk.batches.clone().into());
         let mut data = PartitionProduceData { index: log.partition.get(), records, ..Default::default() };
-        let previous_end = Bytes::copy_from_slice(&chunk.offsets.start.get().to_be_bytes());
-        data.unknown_tagged_fields.push(PREVIOUS_END_TAG, previous_end);
+        PREVIOUS_END_TAG.write(&chunk.offsets.start, &mut data.unknown_tagged_fields);
 
         match topic_data.last_mut() {
             Some(topic) if topic.topic_id == log.topic_id => topic.partition_data.push(data),

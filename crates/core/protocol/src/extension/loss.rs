@@ -6,11 +6,10 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::tags::{KNOWN_LOSS_TAG, LOSS_REPORT_TAG, LOSSES_TAG};
+use super::tags::{KNOWN_LOSS_TAG, LOSSES_TAG};
 use crate::ids::{LeaderEpoch, Offset, Timestamp};
 use crate::messages::OffsetCommitValue;
 use crate::wire::UnknownTags;
@@ -55,17 +54,6 @@ pub struct Loss {
 }
 
 impl Loss {
-    /// Returns the loss that a leader reports in these fields of an AlterPartition request.
-    #[must_use]
-    pub fn read(fields: &UnknownTags) -> Option<Self> {
-        serde_json::from_slice(fields.get(LOSS_REPORT_TAG)?).ok()
-    }
-
-    /// Adds the loss to a partition of an AlterPartition request.
-    pub fn write(&self, fields: &mut UnknownTags) {
-        fields.push(LOSS_REPORT_TAG, to_json(self));
-    }
-
     /// Returns whether `earlier` limits nothing that this loss does not.
     const fn covers(&self, earlier: &Self) -> bool {
         self.offset.get() <= earlier.offset.get()
@@ -90,8 +78,7 @@ impl KnownLoss {
     /// Reads it from the fields of a position's record.
     #[must_use]
     pub fn read(fields: &UnknownTags) -> Self {
-        let bytes = fields.get(KNOWN_LOSS_TAG).and_then(|field| field.first_chunk());
-        Self(bytes.map(|bytes| LeaderEpoch::new(i32::from_be_bytes(*bytes))))
+        Self(KNOWN_LOSS_TAG.read(fields))
     }
 
     /// Returns the losses that an offset commit takes into account. Its leader epoch tells that exactly, also if the
@@ -106,7 +93,7 @@ impl KnownLoss {
     pub fn to_fields(self) -> UnknownTags {
         let mut fields = UnknownTags::NONE;
         if let Some(epoch) = self.0 {
-            fields.push(KNOWN_LOSS_TAG, Bytes::copy_from_slice(&epoch.get().to_be_bytes()));
+            KNOWN_LOSS_TAG.write(&epoch, &mut fields);
         }
         fields
     }
@@ -116,9 +103,11 @@ impl KnownLoss {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Losses(Option<Arc<History>>);
 
+/// What [`Losses`] stores.
+///
 /// Invariant: the leader epochs increase, and that of `pending` is the highest.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-struct History {
+pub struct History {
     reported: Vec<Loss>,
     pending: Option<PendingLoss>,
 }
@@ -127,8 +116,7 @@ impl Losses {
     /// Returns the losses in the fields of a partition's metadata record, if it sets them.
     #[must_use]
     pub fn read(fields: &UnknownTags) -> Option<Self> {
-        let history = serde_json::from_slice(fields.get(LOSSES_TAG)?).ok()?;
-        Some(Self(Some(Arc::new(history))))
+        Some(Self(Some(Arc::new(LOSSES_TAG.read(fields)?))))
     }
 
     /// Returns the fields for a partition's metadata record.
@@ -136,7 +124,7 @@ impl Losses {
     pub fn to_fields(&self) -> UnknownTags {
         let mut fields = UnknownTags::NONE;
         if let Some(history) = &self.0 {
-            fields.push(LOSSES_TAG, to_json(&**history));
+            LOSSES_TAG.write(history, &mut fields);
         }
         fields
     }
@@ -211,10 +199,6 @@ fn merge_closest(losses: &mut Vec<Loss>) {
     if let Some(later) = losses.get_mut(index) {
         later.offset = later.offset.min(earlier.offset);
     }
-}
-
-fn to_json(value: &impl Serialize) -> Bytes {
-    serde_json::to_vec(value).expect("a loss has no maps").into()
 }
 
 #[cfg(test)]

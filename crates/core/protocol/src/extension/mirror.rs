@@ -7,7 +7,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -83,20 +82,6 @@ pub struct MirrorReport {
     pub problems: usize,
     /// The first of them, in words.
     pub first_problem: Option<Arc<str>>,
-}
-
-impl MirrorReport {
-    /// Returns the value of the tagged field.
-    #[must_use]
-    pub fn encode(&self) -> Bytes {
-        serde_json::to_vec(self).expect("a report has no maps").into()
-    }
-
-    /// Returns `None` if the field is malformed.
-    #[must_use]
-    pub fn decode(field: &[u8]) -> Option<Self> {
-        serde_json::from_slice(field).ok()
-    }
 }
 
 /// A mirror that has not been promoted.

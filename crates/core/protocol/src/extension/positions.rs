@@ -9,10 +9,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::hold::Hold;
-use super::tags::POSITIONS_TAG;
 use crate::ids::{Offset, PartitionId, TopicId};
 use crate::log::LogId;
-use crate::messages::{ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse};
 
 /// Asks some shards of the coordinators for the slowest group in each of some partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,40 +50,4 @@ pub struct Position {
     pub offset: Option<Offset>,
     /// The group id.
     pub group: Arc<str>,
-}
-
-impl PositionQuery {
-    /// Returns the request that carries the query.
-    #[must_use]
-    pub fn to_request(&self) -> ReadShareGroupStateSummaryRequest {
-        let mut request = ReadShareGroupStateSummaryRequest::default();
-        request.unknown_tagged_fields.push(POSITIONS_TAG, to_json(self).into());
-        request
-    }
-
-    /// Returns `None` unless the request carries a valid query.
-    #[must_use]
-    pub fn of(request: &ReadShareGroupStateSummaryRequest) -> Option<Self> {
-        serde_json::from_slice(request.unknown_tagged_fields.get(POSITIONS_TAG)?).ok()
-    }
-}
-
-impl Positions {
-    /// Returns the response that carries the answer.
-    #[must_use]
-    pub fn to_response(&self) -> ReadShareGroupStateSummaryResponse {
-        let mut response = ReadShareGroupStateSummaryResponse::default();
-        response.unknown_tagged_fields.push(POSITIONS_TAG, to_json(self).into());
-        response
-    }
-
-    /// Returns `None` unless the response carries a valid answer, which that of Apache Kafka does not.
-    #[must_use]
-    pub fn of(response: &ReadShareGroupStateSummaryResponse) -> Option<Self> {
-        serde_json::from_slice(response.unknown_tagged_fields.get(POSITIONS_TAG)?).ok()
-    }
-}
-
-fn to_json(value: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(value).expect("the value has no maps")
 }

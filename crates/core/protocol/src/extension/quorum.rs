@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -32,17 +31,5 @@ impl MemberStatus {
     #[must_use]
     pub const fn log_end(&self) -> (i32, Offset) {
         (self.last_epoch, self.end_offset)
-    }
-
-    /// Returns the data of a [`MEMBER_STATUS_TAG`](super::tags::MEMBER_STATUS_TAG).
-    #[must_use]
-    pub fn encode(&self) -> Bytes {
-        serde_json::to_vec(self).expect("the status has no maps").into()
-    }
-
-    /// Reads the result of [`Self::encode`]. Returns `None` if the data is anything else.
-    #[must_use]
-    pub fn decode(data: &[u8]) -> Option<Self> {
-        serde_json::from_slice(data).ok()
     }
 }

@@ -3,9 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::tags::RESTARTS_TAG;
-use crate::wire::UnknownTags;
-
 /// One rebalance of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rebalance {
@@ -54,17 +51,4 @@ pub struct Restarts {
     pub client_id: String,
     /// Its IP address.
     pub host: String,
-}
-
-impl Restarts {
-    /// Reads [`RESTARTS_TAG`].
-    #[must_use]
-    pub fn read(fields: &UnknownTags) -> Option<Self> {
-        serde_json::from_slice(fields.get(RESTARTS_TAG)?).ok()
-    }
-
-    /// Adds [`RESTARTS_TAG`].
-    pub fn write(&self, fields: &mut UnknownTags) {
-        fields.push(RESTARTS_TAG, serde_json::to_vec(self).expect("restarts have no maps").into());
-    }
 }

@@ -84,7 +84,7 @@ macro_rules! reports {
             #[must_use]
             pub const fn tag(self) -> u32 {
                 match self {
-                    $(Self::$kind => tags::$tag,)+
+                    $(Self::$kind => tags::$tag.number,)+
                 }
             }
         }
@@ -127,9 +127,7 @@ impl ReportKind {
     /// # Errors
     /// The report's error code, or UNSUPPORTED_VERSION if the response does not have the report.
     pub fn read_json(self, response: &DescribeClusterResponse) -> Result<&[u8], ErrorCode> {
-        let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == self.tag());
-        let (_, data) = field.ok_or(ErrorCode::UnsupportedVersion)?;
-
+        let data = response.unknown_tagged_fields.get(self.tag()).ok_or(ErrorCode::UnsupportedVersion)?;
         let (code, json) = data.split_first_chunk().ok_or(ErrorCode::CorruptMessage)?;
         check(i16::from_be_bytes(*code))?;
         Ok(json)

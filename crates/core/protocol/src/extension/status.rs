@@ -5,7 +5,6 @@
 
 use std::fmt;
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -88,17 +87,17 @@ impl BrokerCondition {
     /// Reads what a broker says about itself in a [`CONDITION_TAG`]. A value from a later release counts as a stall.
     #[must_use]
     pub fn of_heartbeat(request: &BrokerHeartbeatRequest) -> Self {
-        let Some((_, name)) = request.unknown_tagged_fields.iter().find(|(tag, _)| *tag == CONDITION_TAG) else {
+        let Some(name) = CONDITION_TAG.read(&request.unknown_tagged_fields) else {
             return Self::Up;
         };
-        let known = [Self::Suspect, Self::Full].into_iter().find(|condition| condition.name().as_bytes() == name);
+        let known = [Self::Suspect, Self::Full].into_iter().find(|condition| condition.name() == name);
         known.unwrap_or(Self::Stalled)
     }
 
     /// Adds a broker's own condition to its heartbeat.
     pub fn add_to_heartbeat(self, request: &mut BrokerHeartbeatRequest) {
         if self != Self::Up {
-            request.unknown_tagged_fields.push(CONDITION_TAG, Bytes::from_static(self.name().as_bytes()));
+            CONDITION_TAG.write(&self.name().to_owned(), &mut request.unknown_tagged_fields);
         }
     }
 }

@@ -61,7 +61,7 @@ impl RemoteRecord {
                 let record = RemoteLogSegmentMetadataUpdateRecord::decode(&mut r, version)?;
                 let updated::RemoteLogSegmentIdEntry { topic_id_partition: at, id, .. } = record.remote_log_segment_id;
                 let log = LogId { topic_id: at.id, partition: PartitionId::new(at.partition) };
-                let is_topic_deleted = record.unknown_tagged_fields.iter().any(|(tag, _)| tag == TOPIC_DELETED_TAG);
+                let is_topic_deleted = TOPIC_DELETED_TAG.is_in(&record.unknown_tagged_fields);
                 let state = SegmentState::from_code(record.remote_log_segment_state);
                 state.map(|state| Self::Updated { log, id, state, is_topic_deleted })
             }
@@ -92,8 +92,7 @@ impl RemoteRecord {
             offsets,
         };
 
-        let tag = record.unknown_tagged_fields.iter().find(|(tag, _)| *tag == METADATA_OFFSET_TAG);
-        let metadata_offset = tag.and_then(|(_, data)| Offset::from_wire(i64::from_be_bytes(*data.first_chunk()?)));
+        let metadata_offset = METADATA_OFFSET_TAG.read(&record.unknown_tagged_fields);
         Some(Self::Added { segment: Arc::new(segment), metadata_offset })
     }
 }
@@ -126,7 +125,7 @@ impl RemoteSegment {
             ..Default::default()
         };
         if is_topic_deleted {
-            record.unknown_tagged_fields.push(TOPIC_DELETED_TAG, Bytes::new());
+            TOPIC_DELETED_TAG.mark(&mut record.unknown_tagged_fields);
         }
 
         let mut w = write_frame(UPDATED, 0);
@@ -160,9 +159,7 @@ impl RemoteSegment {
             ..Default::default()
         };
 
-        record
-            .unknown_tagged_fields
-            .push(METADATA_OFFSET_TAG, Bytes::copy_from_slice(&metadata_offset.get().to_be_bytes()));
+        METADATA_OFFSET_TAG.write(&metadata_offset, &mut record.unknown_tagged_fields);
 
         let mut w = write_frame(ADDED, 0);
         record.encode(&mut w, 0).expect(ENCODABLE);

@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use bytes::Bytes;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::write_rate;
-use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WRITE_RATE_TAG};
+use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
@@ -203,7 +201,7 @@ impl Admin {
             let build = move |version| {
                 let mut request = DescribeLogDirsRequest { topics: topics.clone(), ..Default::default() };
                 if version >= FIRST_LOG_DIRS_VERSION_WITH_TAGS {
-                    request.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::new());
+                    WANTS_WRITE_RATES_TAG.mark(&mut request.unknown_tagged_fields);
                 }
                 request
             };
@@ -255,8 +253,8 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
         log_end_offset: Offset::from_wire(replica.log_end_offset),
         last_fetch: Timestamp::from_wire(replica.last_fetch_timestamp),
         last_caught_up: Timestamp::from_wire(replica.last_caught_up_timestamp),
-        has_hung_disk: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG),
-        is_waiting_to_vote: replica.unknown_tagged_fields.iter().any(|(tag, _)| tag == WAITING_VOTER_TAG),
+        has_hung_disk: HUNG_DISK_TAG.is_in(&replica.unknown_tagged_fields),
+        is_waiting_to_vote: WAITING_VOTER_TAG.is_in(&replica.unknown_tagged_fields),
     });
 
     let mut replicas: Vec<_> = replicas.collect();
@@ -267,8 +265,11 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
 fn log_dir(dir: DescribeLogDirsResult) -> LogDir {
     let mut written_bytes_per_second = BTreeMap::new();
     for topic in &dir.topics {
-        let rates =
-            topic.partitions.iter().map(|it| (it.partition_index, write_rate(it))).filter(|(_, rate)| *rate > 0);
+        let rates = topic
+            .partitions
+            .iter()
+            .filter_map(|it| Some((it.partition_index, WRITE_RATE_TAG.read(&it.unknown_tagged_fields)?)))
+            .filter(|(_, rate)| *rate > 0);
         written_bytes_per_second.extend(rates.map(|(index, rate)| (TopicPartition::new(&*topic.name, index), rate)));
     }
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
@@ -101,7 +100,7 @@ impl Admin {
             let allow_auto_topic_creation = version < FIRST_VERSION_WITHOUT_AUTO_CREATION;
             let mut request = MetadataRequest { topics: None, allow_auto_topic_creation, ..Default::default() };
             if version >= FIRST_VERSION_WITH_TAGS {
-                request.unknown_tagged_fields.push(HIDDEN_TOPICS_TAG, Bytes::new());
+                HIDDEN_TOPICS_TAG.mark(&mut request.unknown_tagged_fields);
             }
             request
         };

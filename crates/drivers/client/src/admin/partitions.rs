@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{flatten, nest};
+use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::balancer::BalancerStatus;
-use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
+use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
@@ -107,13 +107,13 @@ impl Admin {
         let send = |target| async move {
             let timeout_ms = operation.timeout_ms();
             let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
-            request.unknown_tagged_fields.push(BALANCER_STATUS_TAG, Bytes::new());
+            WANTS_BALANCER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
 
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;
 
-            let status = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == BALANCER_STATUS_TAG);
-            let status = status.map(|(_, json)| BalancerStatus::decode(json)).transpose()?;
+            let status =
+                BALANCER_STATUS_TAG.try_read(&response.unknown_tagged_fields).or(Err(ErrorCode::CorruptMessage))?;
 
             let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
                 let [replicas, adding, removing] =

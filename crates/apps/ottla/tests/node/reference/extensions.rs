@@ -7,7 +7,7 @@ use ottla_engine::config::{broker, topic};
 use ottla_protocol::config::{Owner, Scope};
 use ottla_protocol::extension::balancer::BalancerStatus;
 use ottla_protocol::extension::report::{self, ReportKind};
-use ottla_protocol::extension::tags::{TAGS, Tag};
+use ottla_protocol::extension::tags::{TAGS, TagDefinition};
 use schemars::SchemaGenerator;
 use serde_json::Value;
 
@@ -56,7 +56,7 @@ These dynamic configs record the progress of an operation. They are not exported
 #[test]
 fn extension_reference_is_current() {
     let mut text = INTRODUCTION.to_owned();
-    for Tag { number, carriers, meaning } in TAGS {
+    for TagDefinition { number, carriers, meaning } in TAGS {
         writeln!(text, "| {number} | `{}` | {} |", carriers.join("`, `"), meaning.trim()).unwrap();
     }
 

@@ -9,7 +9,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::extension::positions::{PositionQuery, Positions};
+use ottla_protocol::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
 use ottla_protocol::log::{LogId, StorageError};
+use ottla_protocol::messages::ReadShareGroupStateSummaryResponse;
 
 use super::shared::Shared;
 use crate::api::{Api as _, ShareStateBody, TransactionBody};
@@ -79,10 +81,12 @@ impl Coordinators {
 
     pub(super) fn serve_share_state(&mut self, request: RequestId, body: ShareStateBody, cx: &mut Context<'_>) {
         if let ShareStateBody::ReadShareGroupStateSummary(carrier) = &body
-            && let Some(query) = PositionQuery::of(carrier)
+            && let Some(query) = POSITION_QUERY_TAG.read(&carrier.unknown_tagged_fields)
         {
             let positions = self.positions(query, cx).unwrap_or_default();
-            return cx.respond(request, positions.to_response().into());
+            let mut response = ReadShareGroupStateSummaryResponse::default();
+            POSITIONS_TAG.write(&positions, &mut response.unknown_tagged_fields);
+            return cx.respond(request, response.into());
         }
 
         self.share_state.handle(request, body, cx);

@@ -2,8 +2,9 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::OMISSIONS_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
-use ottla_protocol::log::{LogId, OffsetAndEpoch, Omissions};
+use ottla_protocol::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
@@ -142,7 +143,7 @@ impl Fetchers {
             return None;
         }
 
-        let omissions = Omissions::read(&data.unknown_tagged_fields);
+        let omissions = OMISSIONS_TAG.read(&data.unknown_tagged_fields);
         if omissions.is_some_and(|omissions| replica.may_have_missed(omissions)) {
             if !refetch(replica, log_start_offset, id.leader, cx) {
                 partition.backoff.record_failure(now.mono, delays);

@@ -10,8 +10,9 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::extension::positions::{HeldTopic, Position, PositionQuery, Positions};
+use ottla_protocol::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::{ReadShareGroupStateSummaryRequest, RequestBody, ResponseBody};
 
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
@@ -100,7 +101,9 @@ impl Queries {
         }
 
         let answer = match body {
-            Some(ResponseBody::ReadShareGroupStateSummary(response)) => Positions::of(response),
+            Some(ResponseBody::ReadShareGroupStateSummary(response)) => {
+                POSITIONS_TAG.read(&response.unknown_tagged_fields)
+            }
             Some(_) | None => Some(Positions::default()),
         };
         // Apache Kafka does not know the query, so asking again is of no use.
@@ -219,6 +222,10 @@ impl CallItem for Question {
 
     fn request(batch: &[Self]) -> RequestBody {
         let shards = batch.iter().map(|question| question.shard).collect();
-        PositionQuery { shards, topics: batch[0].topics.to_vec() }.to_request().into()
+        let query = PositionQuery { shards, topics: batch[0].topics.to_vec() };
+
+        let mut request = ReadShareGroupStateSummaryRequest::default();
+        POSITION_QUERY_TAG.write(&query, &mut request.unknown_tagged_fields);
+        request.into()
     }
 }

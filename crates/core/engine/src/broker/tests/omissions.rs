@@ -1,5 +1,6 @@
 //! Followers and repairs that may have missed a tombstone or a marker (ADR 0046).
 
+use ottla_protocol::extension::tags::OMISSIONS_TAG;
 use ottla_protocol::log::{DerivedStateWriter, Omissions};
 
 use super::damage::batch_at;
@@ -33,7 +34,7 @@ impl Fixture {
     fn receive(&mut self, offset: i64, omissions: Option<Omissions>) -> Reaction {
         let mut data = PartitionData { records: Some(Records::Memory(batch_at(offset))), ..partition_data(50, 0) };
         if let Some(omissions) = omissions {
-            omissions.write(&mut data.unknown_tagged_fields);
+            OMISSIONS_TAG.write(&omissions, &mut data.unknown_tagged_fields);
         }
 
         let call = self.call();

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_planner::{Broker, Disk, Goals, Layout, Mobility, Move, Placement, Reason, Replica, Spread};
-use ottla_protocol::balancer::write_rate;
 use ottla_protocol::extension::balancer::BalancerStatus;
+use ottla_protocol::extension::tags::WRITE_RATE_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
@@ -189,7 +189,7 @@ fn replicas(dir: &DescribeLogDirsResult) -> impl Iterator<Item = Replica<'_>> {
             topic: &topic.name,
             partition: replica.partition_index,
             size_bytes: replica.partition_size.try_into().unwrap_or(0),
-            bytes_per_second: write_rate(replica),
+            bytes_per_second: WRITE_RATE_TAG.read(&replica.unknown_tagged_fields).unwrap_or(0),
         })
     })
 }

@@ -3,7 +3,6 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::extension::balancer::{self, BalancerStatus};
@@ -17,9 +16,9 @@ use crate::primitives::time::Mono;
 use crate::quorum::raft::{Raft, VoterReplacement};
 
 impl Controller {
-    /// Returns the value of [`BALANCER_STATUS_TAG`](ottla_protocol::extension::tags::BALANCER_STATUS_TAG).
-    pub(in crate::controller) fn encode_balancer_status(&self, raft: &Raft, now: Mono) -> Bytes {
-        if IS_INCLUDED { self.balancer_status(raft, now).encode() } else { Bytes::new() }
+    /// Returns `None` in a build without the balancer.
+    pub(in crate::controller) fn reported_balancer_status(&self, raft: &Raft, now: Mono) -> Option<BalancerStatus> {
+        IS_INCLUDED.then(|| self.balancer_status(raft, now))
     }
 
     pub(super) fn balancer_status(&self, raft: &Raft, now: Mono) -> BalancerStatus {

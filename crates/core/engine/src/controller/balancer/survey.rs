@@ -2,9 +2,8 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::tags::WRITE_RATE_TAG;
+use ottla_protocol::extension::tags::WANTS_WRITE_RATES_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
@@ -50,7 +49,7 @@ impl Survey {
     ) -> (Self, Vec<SurveyRequest>) {
         let topics = (detail == Detail::Space).then(Vec::new);
         let mut body = DescribeLogDirsRequest { topics, ..Default::default() };
-        body.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::new());
+        WANTS_WRITE_RATES_TAG.mark(&mut body.unknown_tagged_fields);
 
         let mut requests = Vec::new();
         for broker in brokers {

@@ -165,12 +165,8 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
             let epoch = LeaderEpoch::from_wire(entry.leader_epoch);
             let offset = Offset::from_wire(entry.end_offset)?;
 
-            let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
-            let committed = field.and_then(|(_, field)| {
-                let (epoch, offset) = field.split_first_chunk()?;
-                let epoch = LeaderEpoch::from_wire(i32::from_be_bytes(*epoch));
-                Some(LogEnd { epoch, offset: Offset::from_wire(i64::from_be_bytes(*offset.first_chunk()?))? })
-            });
+            let committed = COMMITTED_END_TAG.read(&entry.unknown_tagged_fields);
+            let committed = committed.map(|(epoch, offset)| LogEnd { epoch, offset });
             Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, committed })
         }
         Some(ErrorCode::LogDirNotFound) => Some(ReplicaLog::Lost),

@@ -181,7 +181,7 @@ fn conditional_withdrawal_counts_only_the_replicas_that_send_heartbeats() {
     let id = cluster.create("orders", &[&[2, 3, 4]]);
     let withdraw = |cluster: &mut Cluster, min_remaining: &[u8]| {
         let mut partition = assign_replicas_to_dirs_request::PartitionData::default();
-        partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG, min_remaining.to_vec().into());
+        partition.unknown_tagged_fields.push(MIN_REMAINING_ISR_TAG.number, min_remaining.to_vec().into());
         send_assignment(cluster, 2, id, LOST_DIRECTORY, partition)
     };
     let too_few = ErrorCode::EligibleLeadersNotAvailable.code();

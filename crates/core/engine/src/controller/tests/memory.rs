@@ -49,8 +49,7 @@ fn partitions_must_fit_the_brokers_that_get_them() {
 fn partitions_must_fit_beside_the_other_state_of_a_broker() {
     let mut cluster = unequal_cluster();
     for (state_bytes, expected) in [(22u64 << 20, ErrorCode::PolicyViolation), (0, ErrorCode::None)] {
-        let value = state_bytes.to_be_bytes().to_vec().into();
-        cluster.heartbeat(2, |request| request.unknown_tagged_fields.push(STATE_BYTES_TAG, value));
+        cluster.heartbeat(2, |request| STATE_BYTES_TAG.write(&state_bytes, &mut request.unknown_tagged_fields));
 
         let response = cluster.node.call(7, create_topics_request("wide", &[&[2][..]; 500]));
         assert_eq!(response.topics[0].error_code, expected.code());

@@ -3,11 +3,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::extension::balancer::BalancerStatus;
 use ottla_protocol::extension::status::BrokerCondition::{self, Full, Stalled, Suspect, Up};
-use ottla_protocol::extension::tags::BALANCER_STATUS_TAG;
+use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, ListPartitionReassignmentsRequest};
@@ -82,9 +81,9 @@ impl Fixture {
 
     fn balancer(&mut self) -> BalancerStatus {
         let mut request = ListPartitionReassignmentsRequest::default();
-        request.unknown_tagged_fields.push(BALANCER_STATUS_TAG, Bytes::new());
+        WANTS_BALANCER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
         let response = self.cluster.node.call(0, request);
-        BalancerStatus::decode(response.unknown_tagged_fields.iter().next().unwrap().1).unwrap()
+        BALANCER_STATUS_TAG.read(&response.unknown_tagged_fields).unwrap()
     }
 
     fn begin_maintenance(&mut self, id: &str) {

@@ -19,7 +19,7 @@ pub(super) struct BriefResponse {
 impl BriefResponse {
     /// Returns `None` unless a request with these tagged fields asks for one.
     pub(super) fn requested_by(fields: &UnknownTags) -> Option<Self> {
-        fields.get(BRIEF_RESPONSE_TAG).map(|_| Self::default())
+        BRIEF_RESPONSE_TAG.is_in(fields).then(Self::default)
     }
 
     /// Adds a group, unless the response is full. The first group always fits, so that each request makes progress.

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::extension::tags::TOPIC_IDS_TAG;
-use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp, TopicId};
+use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
 use ottla_protocol::messages::TransactionLogValue;
 use ottla_protocol::messages::transaction_log_value::PartitionsSchema;
 use ottla_protocol::transaction::{TransactionState, decode_record, encode_record};
@@ -74,18 +74,12 @@ fn set_tagged_fields(value: &mut TransactionLogValue, transaction: &Transaction)
     value.client_transaction_version = transaction.version;
 
     if !transaction.topic_ids.is_empty() {
-        let ids = transaction.topic_ids.iter().flat_map(|id| id.as_u128().to_be_bytes());
-        value.unknown_tagged_fields.push(TOPIC_IDS_TAG, ids.collect());
+        TOPIC_IDS_TAG.write(&transaction.topic_ids.iter().copied().collect(), &mut value.unknown_tagged_fields);
     }
 }
 
-fn topic_ids_of(value: &TransactionLogValue) -> OrdSet<TopicId> {
-    let fields = value.unknown_tagged_fields.iter().filter(|(tag, _)| *tag == TOPIC_IDS_TAG);
-    fields.flat_map(|(_, data)| data.as_chunks().0).map(|id| TopicId::from_u128(u128::from_be_bytes(*id))).collect()
-}
-
 fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
-    let topic_ids = topic_ids_of(&value);
+    let topic_ids = OrdSet::from_iter(TOPIC_IDS_TAG.read(&value.unknown_tagged_fields).unwrap_or_default());
     let status = value.transaction_status;
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();

@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::extension::loss::Losses;
 use ottla_protocol::extension::tags::CHOSEN_FACTOR_TAG;
 use ottla_protocol::health::Replication;
@@ -180,12 +179,12 @@ impl Partition {
 
 /// Reads [`Partition::has_chosen_factor`] from the tagged fields of a record.
 pub(crate) fn has_chosen_factor(fields: &UnknownTags) -> bool {
-    fields.iter().any(|(tag, _)| tag == CHOSEN_FACTOR_TAG)
+    CHOSEN_FACTOR_TAG.is_in(fields)
 }
 
 /// Makes a record set [`Partition::has_chosen_factor`].
 pub(crate) fn mark_chosen_factor(fields: &mut UnknownTags) {
-    fields.push(CHOSEN_FACTOR_TAG, Bytes::new());
+    CHOSEN_FACTOR_TAG.mark(fields);
 }
 
 pub(crate) fn node_ids_to_wire(nodes: &[NodeId]) -> Vec<i32> {

@@ -4,7 +4,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
@@ -18,7 +17,7 @@ const TOO_LARGE: i16 = ErrorCode::MessageTooLarge.code();
 pub(super) fn brief_offset_fetch(ids: Vec<String>) -> OffsetFetchRequest {
     let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
     let mut request = OffsetFetchRequest { groups: ids.into_iter().map(group).collect(), ..Default::default() };
-    request.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, Bytes::new());
+    BRIEF_RESPONSE_TAG.mark(&mut request.unknown_tagged_fields);
     request
 }
 
@@ -58,6 +57,6 @@ fn a_brief_description_ends_after_the_group_that_fills_it() {
     let mut request = DescribeGroupsRequest { groups: ids, ..Default::default() };
     assert!(m.call(5, request.clone()).groups.iter().all(|group| group.error_code == 0));
 
-    request.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, Bytes::new());
+    BRIEF_RESPONSE_TAG.mark(&mut request.unknown_tagged_fields);
     assert_eq!(Vec::from_iter(m.call(5, request).groups.iter().map(|group| group.error_code)), [0, 0, TOO_LARGE]);
 }

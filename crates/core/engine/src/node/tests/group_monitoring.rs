@@ -38,7 +38,7 @@ fn assert_monitors(m: &mut TestNode, expected: &[&str], unmonitored: u64) {
 #[track_caller]
 fn assert_lists(m: &mut TestNode, max_empty: &[u8], expected: &[&str], unmonitored: u64) {
     let mut request = ListGroupsRequest::default();
-    request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::copy_from_slice(max_empty));
+    request.unknown_tagged_fields.push(MONITORED_GROUPS_TAG.number, Bytes::copy_from_slice(max_empty));
     let response = m.call(5, request);
     let mut ids: Vec<String> = response.groups.into_iter().map(|group| group.group_id).collect();
     ids.sort();

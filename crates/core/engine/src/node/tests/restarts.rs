@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec;
 
-use ottla_protocol::extension::rebalance::Restarts;
+use ottla_protocol::extension::tags::RESTARTS_TAG;
 
 use super::brief_responses::brief_offset_fetch;
 use super::consumer_groups::join_heartbeat_request;
@@ -29,7 +29,7 @@ fn kill(m: &mut TestNode, connection: u64) {
 fn span_ms(m: &mut TestNode) -> Option<i64> {
     let topic = m.call(8, brief_offset_fetch(vec!["readers".into()])).groups.remove(0).topics.pop()?;
     assert_eq!(topic.name, "orders");
-    Some(Restarts::read(&topic.unknown_tagged_fields)?.span_ms)
+    Some(RESTARTS_TAG.read(&topic.unknown_tagged_fields)?.span_ms)
 }
 
 #[test]

@@ -4,7 +4,6 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::problem::NodeProblem;
@@ -71,7 +70,7 @@ fn batches_at(base_offsets: &[i64]) -> Vec<u8> {
 fn append_request(previous_end: i64, batches: Vec<u8>) -> ProduceRequest {
     let mut request = produce(-1, "orders", vec![(0, batches.into())]);
     let tags = &mut request.topic_data[0].partition_data[0].unknown_tagged_fields;
-    tags.push(PREVIOUS_END_TAG, Bytes::copy_from_slice(&previous_end.to_be_bytes()));
+    PREVIOUS_END_TAG.write(&Offset::new(previous_end), tags);
     request
 }
 

@@ -4,7 +4,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::LIST_UNCOMMITTED_TAG;
 use ottla_protocol::messages::OffsetFetchRequest;
@@ -56,7 +55,7 @@ fn all_offsets() -> OffsetFetchRequest {
 /// Returns the topics that the lag collector is told about, in addition to those with offsets.
 pub(super) fn uncommitted(m: &mut TestNode) -> Vec<String> {
     let mut request = all_offsets();
-    request.unknown_tagged_fields.push(LIST_UNCOMMITTED_TAG, Bytes::new());
+    LIST_UNCOMMITTED_TAG.mark(&mut request.unknown_tagged_fields);
 
     let topics = m.call(8, request).groups.remove(0).topics;
     topics.into_iter().filter(|topic| topic.partitions.is_empty()).map(|topic| topic.name).collect()

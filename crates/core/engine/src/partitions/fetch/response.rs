@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::extension::tags::OMISSIONS_TAG;
 use ottla_protocol::log::{LogId, ReadSlice};
 use ottla_protocol::messages::FetchResponse;
 use ottla_protocol::messages::fetch_response::{
@@ -59,7 +60,7 @@ impl Fetch {
             if self.requester.follower.is_some()
                 && let Some(omissions) = slot.read.as_ref().and_then(|read| read.omissions)
             {
-                omissions.write(&mut data.unknown_tagged_fields);
+                OMISSIONS_TAG.write(&omissions, &mut data.unknown_tagged_fields);
             }
 
             if let Some(hint) = slot.leader.take() {

@@ -19,9 +19,9 @@ const MAX_REPORT_BYTES: usize = 4096;
 
 /// Returns the report that a mirror has attached to a write of its state.
 pub(super) fn mirror_report(request: &Request, body: &ProduceRequest) -> Option<MirrorReport> {
-    let json = body.unknown_tagged_fields.get(MIRROR_REPORT_TAG)?;
+    let json = body.unknown_tagged_fields.get(MIRROR_REPORT_TAG.number)?;
     let is_accepted = Viewer::of(request).is_restore() && json.len() <= MAX_REPORT_BYTES;
-    if is_accepted { MirrorReport::decode(json) } else { None }
+    if is_accepted { MIRROR_REPORT_TAG.read(&body.unknown_tagged_fields) } else { None }
 }
 
 impl PendingProduce {

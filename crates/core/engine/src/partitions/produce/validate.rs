@@ -148,7 +148,7 @@ impl Admitter<'_> {
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
         if self.viewer.is_restore() {
-            let previous_end = previous_end(&data)?;
+            let previous_end = PREVIOUS_END_TAG.read(&data.unknown_tagged_fields).ok_or(ErrorCode::InvalidRequest)?;
             self.jobs.push(CheckJob { records: records.clone(), rules: CheckRules::Copy });
             self.add_slot(Some(log), Progress::Checking, Some(previous_end));
             return Ok(());
@@ -180,13 +180,6 @@ impl Admitter<'_> {
     fn add_slot(&mut self, log: Option<LogId>, progress: Progress, expected_offset: Option<Offset>) {
         self.pending.slots.push(Slot { log, progress, check: TransactionCheck::None, expected_offset });
     }
-}
-
-/// Reads the offset that the batches of a restore follow.
-fn previous_end(data: &PartitionProduceData) -> Result<Offset, ErrorCode> {
-    let field = data.unknown_tagged_fields.iter().find(|(tag, _)| *tag == PREVIOUS_END_TAG);
-    let bytes = field.and_then(|(_, bytes)| bytes.first_chunk()).ok_or(ErrorCode::InvalidRequest)?;
-    Offset::from_wire(i64::from_be_bytes(*bytes)).ok_or(ErrorCode::InvalidRequest)
 }
 
 fn rules(config: &TopicConfig, memory: &MemoryConfig, produce_version: i16, now: Timestamp) -> ValidationRules {

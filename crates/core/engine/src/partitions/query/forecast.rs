@@ -4,7 +4,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS, write_forecasts};
+use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS};
+use ottla_protocol::extension::tags::FORECASTS_TAG;
 use ottla_protocol::log::{DiskJob, Forecast, ForecastQuery, StorageError, Ticket, WaitsFor};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::UnknownTags;
@@ -82,7 +83,8 @@ impl Queries {
                 }
 
                 let (topic, partition) = pending.index;
-                write_forecasts(&forecasts, &mut response.topics[topic].partitions[partition].unknown_tagged_fields);
+                FORECASTS_TAG
+                    .write(&forecasts, &mut response.topics[topic].partitions[partition].unknown_tagged_fields);
             }
         });
     }

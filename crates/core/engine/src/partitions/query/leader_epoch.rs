@@ -1,6 +1,5 @@
 //! OffsetForLeaderEpoch: returns the end offset of a leader epoch (API key 23; KIP-101, KIP-279, KIP-320).
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::COMMITTED_END_TAG;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
@@ -56,10 +55,8 @@ pub(crate) fn offset_for_leader_epoch(
                 && let Some(replica) = replicas.get(log)
                 && replica.leader().is_none()
             {
-                let epoch = replica.committed_epoch().map_or(-1, LeaderEpoch::get);
-                let end = replica.high_watermark();
-                let field = Bytes::from([&epoch.to_be_bytes()[..], &end.get().to_be_bytes()].concat());
-                entry.unknown_tagged_fields.push(COMMITTED_END_TAG, field);
+                let committed = (replica.committed_epoch(), replica.high_watermark());
+                COMMITTED_END_TAG.write(&committed, &mut entry.unknown_tagged_fields);
             }
 
             entry

@@ -2,10 +2,9 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::WRITE_RATE_TAG;
+use ottla_protocol::extension::tags::{WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::describe_log_dirs_response::{
@@ -54,7 +53,7 @@ pub(crate) fn describe_log_dirs(
         }
     };
 
-    let wants_rates = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == WRITE_RATE_TAG);
+    let wants_rates = WANTS_WRITE_RATES_TAG.is_in(&request.unknown_tagged_fields);
     for dir in &dirs {
         for (log, size_bytes) in &dir.logs {
             // A move may have completed since the storage described the log. Tools would take a replica in its old
@@ -62,7 +61,7 @@ pub(crate) fn describe_log_dirs(
             let replica = replicas.get(*log).filter(|replica| replica.is_online());
             let mut partition = DescribeLogDirsPartition::default();
             if wants_rates && let Some(rate @ 1..) = replica.map(|it| it.written_bytes_per_second(now)) {
-                partition.unknown_tagged_fields.push(WRITE_RATE_TAG, Bytes::copy_from_slice(&rate.to_be_bytes()));
+                WRITE_RATE_TAG.write(&rate, &mut partition.unknown_tagged_fields);
             }
             add(replica.and_then(Replica::log_dir).unwrap_or(dir.id), *log, *size_bytes, partition);
         }

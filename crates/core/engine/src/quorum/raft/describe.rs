@@ -3,7 +3,6 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG};
 use ottla_protocol::ids::{Offset, Timestamp};
@@ -74,11 +73,11 @@ impl Raft {
         let known = leader.replicas.iter().find(|(known, _)| key.matches(**known)).map(|(_, progress)| progress);
         let is_me = key.matches(self.me());
         if (is_me && self.disk.is_stalled) || known.is_some_and(|it| Some(now.mono) < it.stalled_until) {
-            state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::new());
+            HUNG_DISK_TAG.mark(&mut state.unknown_tagged_fields);
         }
 
         if known.is_some_and(|progress| !progress.is_voter() && Some(now.mono) < progress.waiting_until) {
-            state.unknown_tagged_fields.push(WAITING_VOTER_TAG, Bytes::new());
+            WAITING_VOTER_TAG.mark(&mut state.unknown_tagged_fields);
         }
 
         if is_me {

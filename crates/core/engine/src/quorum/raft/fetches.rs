@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
+use ottla_protocol::extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, MetadataFile, SnapshotBytes, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, FetchSnapshotRequest};
@@ -41,9 +41,9 @@ impl Raft {
             return self.send_fetch_response(request, FetchResult::Error(ErrorCode::UnknownTopicOrPartition));
         };
 
-        if body.unknown_tagged_fields.iter().any(|(tag, _)| tag == MEMBER_STATUS_TAG) {
+        if WANTS_MEMBER_STATUS_TAG.is_in(&body.unknown_tagged_fields) {
             let mut response = FetchResponse::default();
-            response.unknown_tagged_fields.push(MEMBER_STATUS_TAG, self.member_status().encode());
+            MEMBER_STATUS_TAG.write(&self.member_status(), &mut response.unknown_tagged_fields);
             return self.responses.push((request, response.into()));
         }
 

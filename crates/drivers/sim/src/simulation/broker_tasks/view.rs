@@ -1,10 +1,9 @@
 //! Reads what the commands read, in their order: the controller's status, the quorum, and then the metadata of any
 //! broker. Each part may be outdated.
 
-use bytes::Bytes;
 use ottla_engine::metadata::{ConfigResource, Image};
 use ottla_protocol::extension::balancer::BalancerStatus;
-use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, HUNG_DISK_TAG};
+use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, HUNG_DISK_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::messages::describe_quorum_response::PartitionData as Quorum;
 use ottla_protocol::messages::{ListPartitionReassignmentsRequest, ResponseBody};
 
@@ -39,7 +38,7 @@ impl Simulation {
     pub(super) fn request_status(&mut self) {
         let Some(at) = self.pick_reachable() else { return };
         let mut request = ListPartitionReassignmentsRequest { timeout_ms: 1_000, topics: None, ..Default::default() };
-        request.unknown_tagged_fields.push(BALANCER_STATUS_TAG, Bytes::new());
+        WANTS_BALANCER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
         self.probe(at, ADMIN, Purpose::BrokerTask, 0, &request.into());
     }
 
@@ -47,8 +46,8 @@ impl Simulation {
     pub(super) fn read_view(&mut self, body: &ResponseBody) -> Option<View> {
         match body {
             ResponseBody::ListPartitionReassignments(response) => {
-                let (_, json) = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == BALANCER_STATUS_TAG)?;
-                self.broker_tasks.status = Some(BalancerStatus::decode(json).expect("the controller has encoded it"));
+                let status = BALANCER_STATUS_TAG.try_read(&response.unknown_tagged_fields);
+                self.broker_tasks.status = Some(status.expect("the controller has encoded it")?);
 
                 let controller = self.metadata.controller().filter(|at| !self.pauses.is_paused(*at))?;
                 self.probe(controller, ADMIN, Purpose::BrokerTask, 2, &describe_quorum_request().into());
@@ -75,7 +74,7 @@ fn failing_voters(quorum: &Quorum) -> Vec<i32> {
 
     let mut failing = Vec::new();
     for voter in &quorum.current_voters {
-        let has_hung_disk = voter.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG);
+        let has_hung_disk = HUNG_DISK_TAG.is_in(&voter.unknown_tagged_fields);
         if has_hung_disk || voter.log_end_offset < 0 || voter.last_fetch_timestamp < now_ms - MAX_SILENCE_MS {
             failing.push(voter.replica_id);
         }

@@ -277,7 +277,7 @@ fn the_active_controller_names_a_voter_while_its_disk_hangs() {
         sim.probe(sim.metadata.controller().unwrap(), ADMIN, Purpose::Script, 2, &quorum_request());
         let ResponseBody::DescribeQuorum(response) = sim.await_response() else { unreachable!() };
         let voters = response.topics[0].partitions[0].current_voters.iter();
-        let hung = voters.filter(|it| it.unknown_tagged_fields.iter().any(|(tag, _)| tag == HUNG_DISK_TAG));
+        let hung = voters.filter(|it| HUNG_DISK_TAG.is_in(&it.unknown_tagged_fields));
         assert_eq!(Vec::from_iter(hung.map(|it| it.replica_id)), expected);
     }
 }

@@ -5,9 +5,8 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::MONITORED_GROUPS_TAG;
+use ottla_protocol::extension::tags::{MONITORED_GROUPS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;
 use ottla_protocol::messages::list_groups_response::ListedGroup;
@@ -71,12 +70,9 @@ impl GroupCoordinator {
         let mut response = ListGroupsResponse::default();
 
         let find = |(_, id): (usize, Arc<str>)| self.find(&id, cx.image).ok()?.1.groups.get_key_value(&id);
-        let monitoring = body.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MONITORED_GROUPS_TAG);
-        let candidates: Vec<_> = if let Some((_, max_empty)) = monitoring {
-            let max_empty = max_empty[..].try_into().map_or(u32::MAX, u32::from_be_bytes);
-            let monitored = self.monitored(max_empty.min(cx.config.groups.lag_max_empty_groups));
-            let unmonitored = (monitored.unmonitored as u64).to_be_bytes();
-            response.unknown_tagged_fields.push(MONITORED_GROUPS_TAG, Bytes::copy_from_slice(&unmonitored));
+        let candidates: Vec<_> = if let Some(max_empty) = MONITORED_GROUPS_TAG.read(&body.unknown_tagged_fields) {
+            let monitored = self.monitored(max_empty.unwrap_or(u32::MAX).min(cx.config.groups.lag_max_empty_groups));
+            UNMONITORED_GROUPS_TAG.write(&(monitored.unmonitored as u64), &mut response.unknown_tagged_fields);
             monitored.groups.into_iter().filter_map(find).collect()
         } else if [State::Empty, State::Dead].iter().any(|state| is_selected(&body.states_filter, state.name())) {
             self.shards().flat_map(|(_, shard)| &shard.groups).collect()

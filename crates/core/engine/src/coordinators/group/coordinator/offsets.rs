@@ -45,7 +45,7 @@ impl GroupCoordinator {
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx);
             let mut response = offsets::fetch_response(body.clone(), request.version, cx.image, offsets);
-            if body.unknown_tagged_fields.get(BRIEF_RESPONSE_TAG).is_some() {
+            if BRIEF_RESPONSE_TAG.is_in(&body.unknown_tagged_fields) {
                 coordinator.report_restarts(&mut response, cx);
             }
             response.into()

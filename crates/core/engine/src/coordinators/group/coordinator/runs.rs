@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::tags::BRIEF_RESPONSE_TAG;
+use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, RESTARTS_TAG};
 use ottla_protocol::messages::OffsetFetchResponse;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::offset_fetch_response::{OffsetFetchResponseGroup, OffsetFetchResponseTopics};
@@ -139,7 +139,7 @@ impl GroupCoordinator {
 
     /// Adds the restarts of its groups to a brief response.
     pub(super) fn report_restarts(&self, response: &mut OffsetFetchResponse, cx: &Context<'_>) {
-        response.unknown_tagged_fields.push(BRIEF_RESPONSE_TAG, Default::default());
+        BRIEF_RESPONSE_TAG.mark(&mut response.unknown_tagged_fields);
         for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
             self.add_restarts(group, cx);
         }
@@ -154,11 +154,11 @@ impl GroupCoordinator {
             let Some(topic) = cx.image.topics.by_name(name) else { continue };
             let listed = response.topics.iter_mut().find(|entry| entry.name == name || entry.topic_id == topic.id);
             if let Some(entry) = listed {
-                restarts.write(&mut entry.unknown_tagged_fields);
+                RESTARTS_TAG.write(&restarts, &mut entry.unknown_tagged_fields);
             } else {
                 let mut entry =
                     OffsetFetchResponseTopics { name: name.into(), topic_id: topic.id, ..Default::default() };
-                restarts.write(&mut entry.unknown_tagged_fields);
+                RESTARTS_TAG.write(&restarts, &mut entry.unknown_tagged_fields);
                 response.topics.push(entry);
             }
         }

@@ -54,7 +54,7 @@ pub fn fetch_response<'a>(
 ) -> OffsetFetchResponse {
     let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
     let require_stable = request.require_stable;
-    let lists_uncommitted = request.unknown_tagged_fields.iter().any(|(tag, _)| tag == LIST_UNCOMMITTED_TAG);
+    let lists_uncommitted = LIST_UNCOMMITTED_TAG.is_in(&request.unknown_tagged_fields);
 
     let brief = BriefResponse::requested_by(&request.unknown_tagged_fields);
     let metadata = if brief.is_some() { Metadata::Omitted } else { Metadata::Included };

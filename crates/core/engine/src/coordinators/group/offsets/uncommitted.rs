@@ -47,8 +47,8 @@ impl TopicNames {
 
     /// Returns the names in the record of a committed offset.
     pub(super) fn read(value: &OffsetCommitValue) -> Self {
-        match value.unknown_tagged_fields.iter().find(|(tag, _)| *tag == UNCOMMITTED_TOPICS_TAG) {
-            Some((_, text)) => Self::new(String::from_utf8_lossy(text).split(SEPARATOR)),
+        match UNCOMMITTED_TOPICS_TAG.read(&value.unknown_tagged_fields) {
+            Some(text) => Self::new(text.split(SEPARATOR)),
             None => Self(None),
         }
     }
@@ -56,7 +56,7 @@ impl TopicNames {
     /// Adds the names to the record of a committed offset that has none.
     pub(crate) fn write(&self, value: &mut OffsetCommitValue) {
         if let Some(joined) = &self.0 {
-            value.unknown_tagged_fields.push(UNCOMMITTED_TOPICS_TAG, joined.0.clone().into());
+            UNCOMMITTED_TOPICS_TAG.write(&joined.0, &mut value.unknown_tagged_fields);
         }
     }
 

@@ -3,9 +3,8 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::HUNG_DISK_TAG;
+use ottla_protocol::extension::tags::HUNG_NODE_TAG;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, fetch_request, fetch_response};
 use ottla_protocol::records::Records;
@@ -50,7 +49,7 @@ pub(in crate::quorum::raft) fn build_fetch_request(cluster_id: &str, position: F
     let replica_id = position.replica.map_or(-1, |replica| replica.id.get());
     let mut replica_state = fetch_request::ReplicaState { replica_id, ..Default::default() };
     if let Some(node) = position.stalled_node {
-        replica_state.unknown_tagged_fields.push(HUNG_DISK_TAG, Bytes::copy_from_slice(&node.get().to_be_bytes()));
+        HUNG_NODE_TAG.write(&node, &mut replica_state.unknown_tagged_fields);
     }
 
     FetchRequest {
@@ -70,10 +69,9 @@ pub(in crate::quorum::raft) fn parse_fetch_request(request: &FetchRequest) -> Op
     let partition = topic.partitions.first().filter(|p| p.partition == 0 && topic.topic_id == Uuid::METADATA_TOPIC)?;
 
     let id = NodeId::from_wire(request.replica_state.replica_id.max(request.replica_id));
-    let hung_disk = request.replica_state.unknown_tagged_fields.iter().find(|(tag, _)| *tag == HUNG_DISK_TAG);
     Some(FetchPosition {
         replica: id.map(|id| ReplicaKey { id, directory: partition.replica_directory_id }),
-        stalled_node: hung_disk.and_then(|(_, data)| NodeId::from_wire(i32::from_be_bytes(*data.first_chunk()?))),
+        stalled_node: HUNG_NODE_TAG.read(&request.replica_state.unknown_tagged_fields),
         epoch: partition.current_leader_epoch,
         log_end: LogEnd { epoch: partition.last_fetched_epoch, offset: Offset::new(partition.fetch_offset) },
         high_watermark: Offset::from_wire(partition.high_watermark),

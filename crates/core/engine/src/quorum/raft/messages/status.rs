@@ -2,9 +2,8 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use ottla_protocol::extension::quorum::MemberStatus;
-use ottla_protocol::extension::tags::MEMBER_STATUS_TAG;
+use ottla_protocol::extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{FetchRequest, FetchResponse};
@@ -17,12 +16,11 @@ pub fn build_status_request(cluster_id: &str) -> FetchRequest {
     let cluster_id = Some(cluster_id.into());
 
     let mut request = FetchRequest { cluster_id, session_epoch: -1, topics: Vec::from([topic]), ..Default::default() };
-    request.unknown_tagged_fields.push(MEMBER_STATUS_TAG, Bytes::new());
+    WANTS_MEMBER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
     request
 }
 
 /// Returns the status in the response, unless it has none that can be read. Apache Kafka sends none.
 pub(in crate::quorum::raft) fn parse_status_response(response: &FetchResponse) -> Option<MemberStatus> {
-    let (_, data) = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == MEMBER_STATUS_TAG)?;
-    MemberStatus::decode(data)
+    MEMBER_STATUS_TAG.read(&response.unknown_tagged_fields)
 }
