@@ -1,21 +1,22 @@
 //! The defaults that follow the size of the cluster (ADR 0045).
 
-use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::health::MinInsyncReplicas;
 
+use super::broker;
 use super::layers::{ConfigMap, Layers, Source};
 use super::reader::Reader;
 use super::topic;
 use super::value::ConfigValue;
 
 /// The name of the broker property, and of the topic config.
-pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
-pub(crate) const DEFAULT_REPLICATION_FACTOR: &str = "default.replication.factor";
+pub(crate) const MIN_INSYNC_REPLICAS: &str = broker::MIN_INSYNC_REPLICAS.name;
+pub(crate) const DEFAULT_REPLICATION_FACTOR: &str = broker::DEFAULT_REPLICATION_FACTOR.name;
 
 /// Returns whether `configs` set [`AUTO_REPLICATION`] to true.
 pub(crate) fn enables_auto_replication(configs: &ConfigMap) -> bool {
     let none = ConfigMap::new();
-    Reader { layers: Layers { broker: &none, cluster: configs, properties: &none } }.boolean(AUTO_REPLICATION)
+    Reader { layers: Layers { broker: &none, cluster: configs, properties: &none } }
+        .get(broker::OTTLA_AUTO_REPLICATION_ENABLE)
 }
 
 impl Layers<'_> {
@@ -27,7 +28,7 @@ impl Layers<'_> {
 
     /// Returns the `min.insync.replicas` of a topic with these overrides.
     pub(crate) fn min_insync_replicas(&self, overrides: &ConfigMap) -> MinInsyncReplicas {
-        let key = topic::find(MIN_INSYNC_REPLICAS).expect("the key is in the table of topic configs");
+        let key = topic::MIN_INSYNC_REPLICAS.definition;
         let Some((ConfigValue::Integer(count), source)) = self.effective(key, Some((overrides, Source::DynamicTopic)))
         else {
             unreachable!("{MIN_INSYNC_REPLICAS} has an integer as its default")

@@ -4,17 +4,16 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, FILLING_BROKERS, MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use ottla_protocol::extension::balancer::BalancerMode;
 use ottla_protocol::ids::{NodeId, Uuid};
 
+use super::Key;
+use super::broker;
 use super::layers::Layers;
 use super::reader::Reader;
 
 /// The property that sets whether the cluster heals itself.
-pub(crate) const BALANCER_MODE: &str = "ottla.balancer.mode";
-/// The rate of the balancer's moves on a broker that has no replication throttle of its own.
-pub(super) const THROTTLE: &str = "ottla.balancer.throttle.bytes.per.second";
+pub(crate) const BALANCER_MODE: &str = broker::OTTLA_BALANCER_MODE.name;
 
 /// The settings of the active controller's balancer. All of them can change at runtime.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,26 +36,31 @@ pub(crate) struct BalancerConfig {
 impl BalancerConfig {
     pub(crate) fn read(layers: Layers<'_>) -> Self {
         let reader = Reader { layers };
-        let nodes = |name| reader.list(name).iter().filter_map(|id| id.parse().ok()).map(NodeId::new).collect();
+        let nodes =
+            |key: Key<Vec<String>>| reader.get(key).iter().filter_map(|id| id.parse().ok()).map(NodeId::new).collect();
 
-        let mode = match reader.text(BALANCER_MODE).as_deref() {
+        let mode = match reader.get(broker::OTTLA_BALANCER_MODE).as_deref() {
             Some("off") => BalancerMode::Off,
             Some("on") => BalancerMode::On,
-            _ if !reader.is_set(BALANCER_MODE) && layers.has_auto_replication() => BalancerMode::On,
+            _ if !reader.is_set(broker::OTTLA_BALANCER_MODE) && layers.has_auto_replication() => BalancerMode::On,
             _ => BalancerMode::Recommend,
         };
         Self {
             mode,
-            interval_ms: reader.integer("ottla.balancer.interval.ms"),
-            node_timeout_ms: reader.integer("ottla.balancer.node.timeout.ms"),
-            crash_backoff_ms: reader.integer("ottla.crash.backoff.ms"),
-            max_disk_percent: reader.integer("ottla.balancer.max.disk.percent").try_into().unwrap_or(100),
-            throttle_bytes_per_second: reader.integer(THROTTLE).unsigned_abs(),
-            excluded_topics: reader.list("ottla.balancer.excluded.topics"),
-            filling: nodes(FILLING_BROKERS),
-            maintenance: nodes(MAINTENANCE_BROKERS),
-            decommissioning: nodes(DECOMMISSIONING_BROKERS),
-            removed_log_dirs: reader.list(REMOVED_LOG_DIRS).iter().filter_map(|id| Uuid::parse(id)).collect(),
+            interval_ms: reader.integer(broker::OTTLA_BALANCER_INTERVAL_MS),
+            node_timeout_ms: reader.integer(broker::OTTLA_BALANCER_NODE_TIMEOUT_MS),
+            crash_backoff_ms: reader.integer(broker::OTTLA_CRASH_BACKOFF_MS),
+            max_disk_percent: reader.integer(broker::OTTLA_BALANCER_MAX_DISK_PERCENT).try_into().unwrap_or(100),
+            throttle_bytes_per_second: reader.integer(broker::OTTLA_BALANCER_THROTTLE_BYTES_PER_SECOND).unsigned_abs(),
+            excluded_topics: reader.get(broker::OTTLA_BALANCER_EXCLUDED_TOPICS),
+            filling: nodes(broker::OTTLA_BALANCER_FILLING_BROKERS),
+            maintenance: nodes(broker::OTTLA_MAINTENANCE_BROKERS),
+            decommissioning: nodes(broker::OTTLA_DECOMMISSIONING_BROKERS),
+            removed_log_dirs: reader
+                .get(broker::OTTLA_REMOVED_LOG_DIRS)
+                .iter()
+                .filter_map(|id| Uuid::parse(id))
+                .collect(),
         }
     }
 
@@ -67,8 +71,9 @@ impl BalancerConfig {
 }
 
 impl Reader<'_> {
-    /// Returns the rate of the throttled replicas, for the leader's or the follower's property.
-    pub(super) fn throttled_rate(&self, name: &str) -> i64 {
-        self.integer(if self.is_set(name) { name } else { THROTTLE })
+    /// Returns the rate of the throttled replicas, for the leader's or the follower's property. The default is
+    /// the rate of the balancer's moves.
+    pub(super) fn throttled_rate(&self, key: Key<i64>) -> i64 {
+        self.get(if self.is_set(key) { key } else { broker::OTTLA_BALANCER_THROTTLE_BYTES_PER_SECOND })
     }
 }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
 
+use super::broker;
 use super::error::ConfigError;
 use super::listener::{Listener, host_and_port};
 use super::reader::Reader;
@@ -125,7 +126,7 @@ pub struct ReplicationConfig {
 impl Reader<'_> {
     /// Returns whether `process.roles` contains `role`.
     pub(super) fn has_role(&self, role: &str) -> bool {
-        self.list("process.roles").iter().any(|configured| configured == role)
+        self.get(broker::PROCESS_ROLES).iter().any(|configured| configured == role)
     }
 
     pub(super) fn quorum(
@@ -134,13 +135,12 @@ impl Reader<'_> {
         is_controller: bool,
         listeners: &[Listener],
     ) -> Result<QuorumConfig, ConfigError> {
-        const VOTERS: &str = "controller.quorum.voters";
-        const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
-        const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
+        const VOTERS: &str = broker::CONTROLLER_QUORUM_VOTERS.name;
+        const BOOTSTRAP: &str = broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name;
 
-        let voters = self.list(VOTERS);
+        let voters = self.get(broker::CONTROLLER_QUORUM_VOTERS);
         let voters: Vec<_> = voters.iter().map(|text| voter(text)).collect::<Result<_, _>>()?;
-        let bootstrap = self.list(BOOTSTRAP);
+        let bootstrap = self.get(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS);
 
         let server = |text: &String| {
             let (host, port) = host_and_port(text).ok_or_else(|| {
@@ -181,53 +181,54 @@ impl Reader<'_> {
         Ok(QuorumConfig {
             voters,
             bootstrap,
-            auto_join: self.is_set(AUTO_JOIN).then(|| self.boolean(AUTO_JOIN)),
+            auto_join: self
+                .is_set(broker::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE)
+                .then(|| self.get(broker::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE)),
             sole_voter: SoleVoter::Allowed,
             may_be_called: false,
-            election_timeout_ms: self.integer("controller.quorum.election.timeout.ms"),
-            fetch_timeout_ms: self.integer("controller.quorum.fetch.timeout.ms"),
-            election_backoff_max_ms: self.integer("controller.quorum.election.backoff.max.ms"),
-            request_timeout_ms: self.integer("controller.quorum.request.timeout.ms"),
-            retry_backoff_ms: self.integer("controller.quorum.retry.backoff.ms"),
+            election_timeout_ms: self.integer(broker::CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS),
+            fetch_timeout_ms: self.integer(broker::CONTROLLER_QUORUM_FETCH_TIMEOUT_MS),
+            election_backoff_max_ms: self.integer(broker::CONTROLLER_QUORUM_ELECTION_BACKOFF_MAX_MS),
+            request_timeout_ms: self.integer(broker::CONTROLLER_QUORUM_REQUEST_TIMEOUT_MS),
+            retry_backoff_ms: self.integer(broker::CONTROLLER_QUORUM_RETRY_BACKOFF_MS),
         })
     }
 
     pub(super) fn lifecycle(&self) -> LifecycleConfig {
         LifecycleConfig {
-            heartbeat_interval_ms: self.integer("broker.heartbeat.interval.ms"),
-            session_timeout_ms: self.integer("broker.session.timeout.ms"),
-            registration_timeout_ms: self.integer("initial.broker.registration.timeout.ms"),
-            has_controlled_shutdown: self.boolean("controlled.shutdown.enable"),
+            heartbeat_interval_ms: self.integer(broker::BROKER_HEARTBEAT_INTERVAL_MS),
+            session_timeout_ms: self.integer(broker::BROKER_SESSION_TIMEOUT_MS),
+            registration_timeout_ms: self.integer(broker::INITIAL_BROKER_REGISTRATION_TIMEOUT_MS),
+            has_controlled_shutdown: self.get(broker::CONTROLLED_SHUTDOWN_ENABLE),
         }
     }
 
     pub(super) fn leader_rebalance(&self) -> RebalanceConfig {
-        let return_delay_ms = self.integer("ottla.leader.return.delay.ms");
+        let return_delay_ms = self.integer(broker::OTTLA_LEADER_RETURN_DELAY_MS);
         RebalanceConfig {
-            is_enabled: self.boolean("auto.leader.rebalance.enable"),
-            check_interval_ms: self.integer("leader.imbalance.check.interval.seconds").saturating_mul(1000),
+            is_enabled: self.get(broker::AUTO_LEADER_REBALANCE_ENABLE),
+            check_interval_ms: self.integer(broker::LEADER_IMBALANCE_CHECK_INTERVAL_SECONDS).saturating_mul(1000),
             return_delay_ms: (return_delay_ms >= 0).then_some(return_delay_ms),
         }
     }
 
     pub(super) fn replication(&self, listener: String) -> ReplicationConfig {
-        let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
         ReplicationConfig {
             listener,
-            lag_time_max_ms: self.integer("replica.lag.time.max.ms"),
-            stall_timeout_ms: self.integer("ottla.stall.timeout.ms"),
-            has_stall_failover: self.boolean("ottla.stall.failover.enable"),
-            fetch_max_bytes: int("replica.fetch.max.bytes"),
-            fetch_response_max_bytes: int("replica.fetch.response.max.bytes"),
-            fetch_min_bytes: int("replica.fetch.min.bytes"),
-            fetch_wait_max_ms: int("replica.fetch.wait.max.ms"),
-            fetch_backoff_ms: self.integer("replica.fetch.backoff.ms"),
-            fetchers_per_leader: self.unsigned("num.replica.fetchers"),
-            socket_timeout_ms: self.integer("replica.socket.timeout.ms"),
-            has_rack_aware_selector: self.text("replica.selector.class").as_deref() == Some(RACK_AWARE),
-            leader_throttled_rate: self.throttled_rate("leader.replication.throttled.rate"),
-            follower_throttled_rate: self.throttled_rate("follower.replication.throttled.rate"),
-            log_dir_move_rate: self.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs(),
+            lag_time_max_ms: self.integer(broker::REPLICA_LAG_TIME_MAX_MS),
+            stall_timeout_ms: self.integer(broker::OTTLA_STALL_TIMEOUT_MS),
+            has_stall_failover: self.get(broker::OTTLA_STALL_FAILOVER_ENABLE),
+            fetch_max_bytes: self.get(broker::REPLICA_FETCH_MAX_BYTES),
+            fetch_response_max_bytes: self.get(broker::REPLICA_FETCH_RESPONSE_MAX_BYTES),
+            fetch_min_bytes: self.get(broker::REPLICA_FETCH_MIN_BYTES),
+            fetch_wait_max_ms: self.get(broker::REPLICA_FETCH_WAIT_MAX_MS),
+            fetch_backoff_ms: self.integer(broker::REPLICA_FETCH_BACKOFF_MS),
+            fetchers_per_leader: self.unsigned(broker::NUM_REPLICA_FETCHERS),
+            socket_timeout_ms: self.integer(broker::REPLICA_SOCKET_TIMEOUT_MS),
+            has_rack_aware_selector: self.get(broker::REPLICA_SELECTOR_CLASS).as_deref() == Some(RACK_AWARE),
+            leader_throttled_rate: self.throttled_rate(broker::LEADER_REPLICATION_THROTTLED_RATE),
+            follower_throttled_rate: self.throttled_rate(broker::FOLLOWER_REPLICATION_THROTTLED_RATE),
+            log_dir_move_rate: self.integer(broker::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND).unsigned_abs(),
         }
     }
 }

@@ -10,11 +10,12 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::config::prefix::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
 
+use super::broker;
 use super::reader::Reader;
-use super::{ConfigError, Listener, listener};
+use super::{ConfigError, Key, Listener, listener};
 
-const PER_IP: &str = "max.connections.per.ip";
-const PER_IP_OVERRIDES: &str = "max.connections.per.ip.overrides";
+const PER_IP: &str = broker::MAX_CONNECTIONS_PER_IP.name;
+const PER_IP_OVERRIDES: &str = broker::MAX_CONNECTIONS_PER_IP_OVERRIDES.name;
 /// The default of every limit.
 const UNLIMITED: u32 = i32::MAX.unsigned_abs();
 
@@ -49,9 +50,9 @@ pub fn is_connection_property(name: &str) -> bool {
 
 impl Reader<'_> {
     pub(super) fn connection_limits(&self, listeners: &[Listener]) -> Result<ConnectionLimits, ConfigError> {
-        let capacity = |limit: &dyn Fn(&str) -> u32| Capacity {
-            max_connections: limit(MAX_CONNECTIONS),
-            max_creation_rate: match limit(CREATION_RATE) {
+        let capacity = |limit: &dyn Fn(Key<i32>) -> u32| Capacity {
+            max_connections: limit(broker::MAX_CONNECTIONS),
+            max_creation_rate: match limit(broker::MAX_CONNECTION_CREATION_RATE) {
                 UNLIMITED => None,
                 rate => Some(rate),
             },
@@ -61,12 +62,13 @@ impl Reader<'_> {
             let value = self.layers.properties.get(&prefix::prefixed(name, key));
             value.and_then(|value| value.trim().parse().ok()).unwrap_or(UNLIMITED)
         };
-        let listeners =
-            listeners.iter().map(|listener| (listener.name.clone(), capacity(&|key| of_listener(&listener.name, key))));
+        let listeners = listeners
+            .iter()
+            .map(|listener| (listener.name.clone(), capacity(&|key| of_listener(&listener.name, key.name))));
 
-        let overrides = listener::items(&self.text(PER_IP_OVERRIDES).unwrap_or_default());
+        let overrides = listener::items(&self.get(broker::MAX_CONNECTIONS_PER_IP_OVERRIDES).unwrap_or_default());
         let per_ip_overrides = overrides.iter().map(|item| parse_override(item)).collect::<Result<Vec<_>, _>>()?;
-        let max_per_ip = self.unsigned(PER_IP);
+        let max_per_ip = self.unsigned(broker::MAX_CONNECTIONS_PER_IP);
         if max_per_ip == 0 && per_ip_overrides.is_empty() {
             return Err(ConfigError::new(PER_IP, format!("0 would reject every client; also set {PER_IP_OVERRIDES}")));
         }

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 /// The name of the property.
-pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+pub(crate) const CORDONED_LOG_DIRS: &str = super::broker::CORDONED_LOG_DIRS.name;
 const ALL: &str = "*";
 
 /// Returns the entries of a value of the property.

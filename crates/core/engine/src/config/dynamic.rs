@@ -7,11 +7,13 @@ use ottla_protocol::extension::access::ACCESS_HOLD;
 use ottla_protocol::extension::loss::LOSSES_ACKNOWLEDGED;
 use ottla_protocol::ids::Timestamp;
 
+use super::broker;
 use super::broker::is_balancer_property;
 use super::connections::is_connection_property;
 use super::cordoned::CORDONED_LOG_DIRS;
 use super::error::ConfigError;
 use super::layers::{ConfigMap, Layers};
+use super::modern_group;
 use super::node::NodeConfig;
 use super::reader::Reader;
 use super::remote_storage::{
@@ -22,59 +24,61 @@ use super::security_keys;
 use super::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX};
 
 /// The property that sets whether a node applies the dynamic overrides of its connection properties.
-pub const DYNAMIC_SECURITY: &str = "ottla.dynamic.security.enable";
+pub const DYNAMIC_SECURITY: &str = broker::OTTLA_DYNAMIC_SECURITY_ENABLE.name;
 /// The properties with which Apache Kafka can close a listener, or secure it, at runtime. Ottla cannot.
 const LISTENERS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
 
 /// The property that sets whether the controller adds replicas to `__consumer_offsets` as brokers join.
-pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
+pub(crate) const OFFSETS_AUTO_REPLICATION: &str = broker::OTTLA_OFFSETS_TOPIC_AUTO_REPLICATION_ENABLE.name;
 /// The property that sets whether the controller adds replicas to `__transaction_state` as brokers join.
-pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.log.auto.replication.enable";
+pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = broker::OTTLA_TRANSACTION_STATE_LOG_AUTO_REPLICATION_ENABLE.name;
 /// The property that sets whether the controller adds replicas to `__share_group_state` as brokers join.
-pub(crate) const SHARE_STATE_AUTO_REPLICATION: &str = "ottla.share.coordinator.state.topic.auto.replication.enable";
+pub(crate) const SHARE_STATE_AUTO_REPLICATION: &str =
+    broker::OTTLA_SHARE_COORDINATOR_STATE_TOPIC_AUTO_REPLICATION_ENABLE.name;
 /// The property that sets whether the controller adds replicas to `__remote_log_metadata` as brokers join.
-pub(crate) const REMOTE_LOG_AUTO_REPLICATION: &str = "ottla.remote.log.metadata.topic.auto.replication.enable";
+pub(crate) const REMOTE_LOG_AUTO_REPLICATION: &str =
+    broker::OTTLA_REMOTE_LOG_METADATA_TOPIC_AUTO_REPLICATION_ENABLE.name;
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
-pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
+pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = broker::OTTLA_REGISTRY_TOPIC_AUTO_REPLICATION_ENABLE.name;
 
 const RECONFIGURABLE: &[&str] = &[
     ACCESS_HOLD,
     CORDONED_LOG_DIRS,
     DEAD_LETTER_AUTO_CREATE,
     DEAD_LETTER_PREFIX,
-    "follower.fetch.last.tiered.offset.enable",
-    "follower.replication.throttled.rate",
-    "group.consumer.assignment.interval.ms",
-    "group.share.assignment.interval.ms",
-    "group.streams.assignment.interval.ms",
-    "leader.replication.throttled.rate",
-    "log.cleaner.backoff.ms",
-    "log.cleaner.dedupe.buffer.size",
-    "log.cleaner.io.max.bytes.per.second",
-    "log.cleaner.threads",
+    broker::FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE.name,
+    broker::FOLLOWER_REPLICATION_THROTTLED_RATE.name,
+    broker::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS.name,
+    broker::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS.name,
+    broker::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS.name,
+    broker::LEADER_REPLICATION_THROTTLED_RATE.name,
+    broker::LOG_CLEANER_BACKOFF_MS.name,
+    broker::LOG_CLEANER_DEDUPE_BUFFER_SIZE.name,
+    broker::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND.name,
+    broker::LOG_CLEANER_THREADS.name,
     LOSSES_ACKNOWLEDGED,
-    "num.replica.fetchers",
+    broker::NUM_REPLICA_FETCHERS.name,
     OFFSETS_AUTO_REPLICATION,
     BACKUP_INTERVAL,
     BACKUP_REQUEST,
     BACKUP_RETENTION,
     PURGE_REQUEST,
-    "ottla.log.scrub.bytes.per.second",
-    "ottla.log.scrub.interval.ms",
-    "ottla.stall.failover.enable",
-    "ottla.stall.timeout.ms",
-    "ottla.state.memory.max.bytes",
-    "producer.id.expiration.ms",
-    "remote.fetch.max.wait.ms",
-    "remote.list.offsets.request.timeout.ms",
-    "remote.log.manager.copy.max.bytes.per.second",
-    "remote.log.manager.fetch.max.bytes.per.second",
+    broker::OTTLA_LOG_SCRUB_BYTES_PER_SECOND.name,
+    broker::OTTLA_LOG_SCRUB_INTERVAL_MS.name,
+    broker::OTTLA_STALL_FAILOVER_ENABLE.name,
+    broker::OTTLA_STALL_TIMEOUT_MS.name,
+    broker::OTTLA_STATE_MEMORY_MAX_BYTES.name,
+    broker::PRODUCER_ID_EXPIRATION_MS.name,
+    broker::REMOTE_FETCH_MAX_WAIT_MS.name,
+    broker::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS.name,
+    broker::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND.name,
+    broker::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND.name,
     REMOTE_LOG_AUTO_REPLICATION,
     REMOTE_STORAGE_READ_ONLY,
-    "replica.alter.log.dirs.io.max.bytes.per.second",
+    broker::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND.name,
     SCHEMAS_AUTO_REPLICATION,
     SHARE_STATE_AUTO_REPLICATION,
-    "transaction.partition.verification.enable",
+    broker::TRANSACTION_PARTITION_VERIFICATION_ENABLE.name,
     TRANSACTIONS_AUTO_REPLICATION,
 ];
 
@@ -87,7 +91,7 @@ pub(crate) fn is_reconfigurable(name: &str) -> bool {
 impl Layers<'_> {
     /// Returns the time up to which an operator has seen the losses of records.
     pub(crate) fn losses_acknowledged_until(&self) -> Timestamp {
-        Timestamp::new(Reader { layers: *self }.integer(LOSSES_ACKNOWLEDGED))
+        Timestamp::new(Reader { layers: *self }.integer(broker::OTTLA_LOSSES_ACKNOWLEDGED_UNTIL))
     }
 }
 
@@ -96,27 +100,28 @@ impl NodeConfig {
     pub(crate) fn with_dynamic_config(&self, layers: Layers<'_>) -> Self {
         let reader = Reader { layers };
         let mut changed = self.clone();
-        changed.cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
-        changed.groups.share.assignment_interval_ms = reader.assignment_interval_ms("share");
-        changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
-        changed.groups.streams.common.assignment_interval_ms = reader.assignment_interval_ms("streams");
+        changed.cordoned_log_dirs = reader.get(broker::CORDONED_LOG_DIRS).join(",");
+        changed.groups.share.assignment_interval_ms = reader.assignment_interval_ms(&modern_group::SHARE);
+        changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms(&modern_group::CONSUMER);
+        changed.groups.streams.common.assignment_interval_ms = reader.assignment_interval_ms(&modern_group::STREAMS);
 
-        changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
-        changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");
-        changed.log_cleaner_threads = reader.unsigned("log.cleaner.threads");
-        changed.log_scrub_bytes_per_second = reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs();
-        changed.log_scrub_interval_ms = reader.integer("ottla.log.scrub.interval.ms");
+        changed.log_cleaner_backoff_ms = reader.integer(broker::LOG_CLEANER_BACKOFF_MS);
+        changed.log_cleaner_io_max_bytes_per_second = reader.get(broker::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND);
+        changed.log_cleaner_threads = reader.unsigned(broker::LOG_CLEANER_THREADS);
+        changed.log_scrub_bytes_per_second = reader.integer(broker::OTTLA_LOG_SCRUB_BYTES_PER_SECOND).unsigned_abs();
+        changed.log_scrub_interval_ms = reader.integer(broker::OTTLA_LOG_SCRUB_INTERVAL_MS);
         changed.memory = reader.memory(self.memory.available_bytes);
 
-        changed.producer_id_expiration_ms = reader.integer("producer.id.expiration.ms");
-        changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
-        changed.replication.has_stall_failover = reader.boolean("ottla.stall.failover.enable");
-        changed.replication.stall_timeout_ms = reader.integer("ottla.stall.timeout.ms");
-        changed.replication.leader_throttled_rate = reader.throttled_rate("leader.replication.throttled.rate");
-        changed.replication.follower_throttled_rate = reader.throttled_rate("follower.replication.throttled.rate");
+        changed.producer_id_expiration_ms = reader.integer(broker::PRODUCER_ID_EXPIRATION_MS);
+        changed.replication.fetchers_per_leader = reader.unsigned(broker::NUM_REPLICA_FETCHERS);
+        changed.replication.has_stall_failover = reader.get(broker::OTTLA_STALL_FAILOVER_ENABLE);
+        changed.replication.stall_timeout_ms = reader.integer(broker::OTTLA_STALL_TIMEOUT_MS);
+        changed.replication.leader_throttled_rate = reader.throttled_rate(broker::LEADER_REPLICATION_THROTTLED_RATE);
+        changed.replication.follower_throttled_rate =
+            reader.throttled_rate(broker::FOLLOWER_REPLICATION_THROTTLED_RATE);
 
         changed.replication.log_dir_move_rate =
-            reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
+            reader.integer(broker::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND).unsigned_abs();
         changed.remote_storage = reader.remote_storage(self.remote_storage.store.clone());
         changed.share_partitions = reader.share_partitions();
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;

@@ -8,6 +8,7 @@ use core::fmt;
 
 use ottla_access::SecurityProtocol;
 
+use super::broker;
 use super::broker::DEFAULT_LISTENER;
 use super::error::ConfigError;
 use super::layers::Properties;
@@ -16,7 +17,7 @@ use crate::primitives::endpoint::host_with_port;
 const DEFAULT_CONTROLLER_LISTENER: &str = "CONTROLLER://localhost:9093";
 /// Kafka's default for `listeners`.
 const WILDCARD_LISTENER: &str = "PLAINTEXT://:9092";
-const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const PROTOCOL_MAP: &str = broker::LISTENER_SECURITY_PROTOCOL_MAP.name;
 
 /// A configured listener.
 #[derive(Debug, Clone, PartialEq, Eq)]

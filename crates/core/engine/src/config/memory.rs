@@ -1,22 +1,25 @@
 //! The node's memory limit, and the limits that derive from it (ADR 0033).
 
-use ottla_protocol::memory::{MEMORY_MAX_BYTES, PoolLimits, SEGMENT_MAX_BYTES, STATE_MAX_BYTES};
+use ottla_protocol::memory::{MEMORY_MAX_BYTES, PoolLimits, STATE_MAX_BYTES};
 use ottla_protocol::records::MAX_DECOMPRESSED_BYTES;
 
+use super::Key;
+use super::broker;
 use super::reader::Reader;
+use super::value::FromConfig;
 
 /// The memory of a node whose driver has no real machine, in bytes. It lowers no default.
 pub(super) const SIMULATED_MEMORY_BYTES: u64 = 64 << 30;
 
 const MAX_SHARE_CACHE_BYTES: u64 = 64 << 20;
 
-const REQUESTS: &str = "ottla.request.memory.max.bytes";
-const FRAME: &str = "socket.request.max.bytes";
-const DEDUPE_BUFFER: &str = "log.cleaner.dedupe.buffer.size";
-const REMOTE_CACHE: &str = "ottla.remote.storage.cache.bytes";
-const DECOMPRESSED_BATCH: &str = "max.decompressed.message.bytes";
-const CLIENT_TRACKING: &str = "ottla.client.tracking.max.bytes";
-const EVENT_HISTORY: &str = "ottla.event.history.max.bytes";
+const REQUESTS: &str = broker::OTTLA_REQUEST_MEMORY_MAX_BYTES.name;
+const FRAME: &str = broker::SOCKET_REQUEST_MAX_BYTES.name;
+const DEDUPE_BUFFER: &str = broker::LOG_CLEANER_DEDUPE_BUFFER_SIZE.name;
+const REMOTE_CACHE: &str = broker::OTTLA_REMOTE_STORAGE_CACHE_BYTES.name;
+const DECOMPRESSED_BATCH: &str = broker::MAX_DECOMPRESSED_MESSAGE_BYTES.name;
+const CLIENT_TRACKING: &str = broker::OTTLA_CLIENT_TRACKING_MAX_BYTES.name;
+const EVENT_HISTORY: &str = broker::OTTLA_EVENT_HISTORY_MAX_BYTES.name;
 
 /// The memory limits of a node, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,40 +73,40 @@ impl MemoryConfig {
 
 impl Reader<'_> {
     pub(super) fn memory(&self, available_bytes: u64) -> MemoryConfig {
-        let max_bytes = self.limit(MEMORY_MAX_BYTES, available_bytes);
+        let max_bytes = self.limit(broker::OTTLA_MEMORY_MAX_BYTES, available_bytes);
 
-        let mut requests_bytes = self.limit(REQUESTS, max_bytes / 8);
-        if let Ok(queued_bytes @ 1..) = u64::try_from(self.integer("queued.max.request.bytes")) {
+        let mut requests_bytes = self.limit(broker::OTTLA_REQUEST_MEMORY_MAX_BYTES, max_bytes / 8);
+        if let Ok(queued_bytes @ 1..) = u64::try_from(self.integer(broker::QUEUED_MAX_REQUEST_BYTES)) {
             requests_bytes = requests_bytes.min(queued_bytes);
         }
-        let frame_bytes = self.limit(FRAME, max_bytes / 16 * 3);
+        let frame_bytes = self.limit(broker::SOCKET_REQUEST_MAX_BYTES, max_bytes / 16 * 3);
 
         let pool = PoolLimits {
             memory_bytes: max_bytes,
             smallest_broker_bytes: None,
-            state_bytes: u64::try_from(self.integer(STATE_MAX_BYTES)).ok(),
-            segment_bytes: u64::try_from(self.integer(SEGMENT_MAX_BYTES)).ok(),
+            state_bytes: u64::try_from(self.integer(broker::OTTLA_STATE_MEMORY_MAX_BYTES)).ok(),
+            segment_bytes: u64::try_from(self.integer(broker::OTTLA_SEGMENT_MEMORY_MAX_BYTES)).ok(),
         };
         MemoryConfig {
             available_bytes,
             max_bytes,
             requests_bytes,
             frame_bytes: u32::try_from(frame_bytes).expect("the property is an int with a default"),
-            is_frame_limit_derived: frame_bytes < self.limit(FRAME, u64::MAX),
-            dedupe_buffer_bytes: self.limit(DEDUPE_BUFFER, max_bytes / 32),
-            remote_cache_bytes: self.limit(REMOTE_CACHE, max_bytes / 16),
+            is_frame_limit_derived: frame_bytes < self.limit(broker::SOCKET_REQUEST_MAX_BYTES, u64::MAX),
+            dedupe_buffer_bytes: self.limit(broker::LOG_CLEANER_DEDUPE_BUFFER_SIZE, max_bytes / 32),
+            remote_cache_bytes: self.limit(broker::OTTLA_REMOTE_STORAGE_CACHE_BYTES, max_bytes / 16),
             share_cache_bytes: MAX_SHARE_CACHE_BYTES.min(max_bytes / 32),
             decompressed_batch_bytes: max_bytes / 8,
-            client_tracking_bytes: self.limit(CLIENT_TRACKING, max_bytes / 128),
-            event_history_bytes: self.limit(EVENT_HISTORY, max_bytes / 128),
+            client_tracking_bytes: self.limit(broker::OTTLA_CLIENT_TRACKING_MAX_BYTES, max_bytes / 128),
+            event_history_bytes: self.limit(broker::OTTLA_EVENT_HISTORY_MAX_BYTES, max_bytes / 128),
             pool,
         }
     }
 
     /// Returns the property's value if it is set. Otherwise returns `share_bytes`, or its default if that is lower.
-    fn limit(&self, name: &str, share_bytes: u64) -> u64 {
-        match u64::try_from(self.integer(name)) {
-            Ok(bytes) if self.is_set(name) => bytes,
+    fn limit<T: FromConfig + Into<i64>>(&self, key: Key<T>, share_bytes: u64) -> u64 {
+        match u64::try_from(self.integer(key)) {
+            Ok(bytes) if self.is_set(key) => bytes,
             Ok(default_bytes) => default_bytes.min(share_bytes),
             Err(_) => share_bytes,
         }

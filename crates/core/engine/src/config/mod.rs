@@ -54,7 +54,8 @@ pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use ottla_protocol::config::prefix::{is_security_property, prefixed, unprefixed};
 pub use ottla_protocol::config::{
-    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator, broker,
+    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Key, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator,
+    broker,
 };
 pub use registry::RegistryConfig;
 pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};

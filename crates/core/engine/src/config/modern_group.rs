@@ -3,6 +3,8 @@
 use alloc::format;
 use core::ops::RangeInclusive;
 
+use super::Key;
+use super::broker;
 use super::layers::ConfigMap;
 use super::reader::Reader;
 
@@ -84,27 +86,94 @@ pub(crate) fn clamped(own: &ConfigMap, name: &str, bounds: &RangeInclusive<i32>)
     Some(value.clamp(*bounds.start(), (*bounds.end()).max(*bounds.start())))
 }
 
+/// The properties of one group type. An array has a setting, its minimum and its maximum.
+pub(super) struct GroupKeys {
+    session_timeout: [Key<i32>; 3],
+    heartbeat_interval: [Key<i32>; 3],
+    assignment_interval: [Key<i32>; 3],
+    max_size: Key<i32>,
+}
+
+pub(super) const CONSUMER: GroupKeys = GroupKeys {
+    session_timeout: [
+        broker::GROUP_CONSUMER_SESSION_TIMEOUT_MS,
+        broker::GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS,
+        broker::GROUP_CONSUMER_MAX_SESSION_TIMEOUT_MS,
+    ],
+    heartbeat_interval: [
+        broker::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_CONSUMER_MIN_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_CONSUMER_MAX_HEARTBEAT_INTERVAL_MS,
+    ],
+    assignment_interval: [
+        broker::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS,
+    ],
+    max_size: broker::GROUP_CONSUMER_MAX_SIZE,
+};
+
+pub(super) const SHARE: GroupKeys = GroupKeys {
+    session_timeout: [
+        broker::GROUP_SHARE_SESSION_TIMEOUT_MS,
+        broker::GROUP_SHARE_MIN_SESSION_TIMEOUT_MS,
+        broker::GROUP_SHARE_MAX_SESSION_TIMEOUT_MS,
+    ],
+    heartbeat_interval: [
+        broker::GROUP_SHARE_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_SHARE_MIN_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_SHARE_MAX_HEARTBEAT_INTERVAL_MS,
+    ],
+    assignment_interval: [
+        broker::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS,
+    ],
+    max_size: broker::GROUP_SHARE_MAX_SIZE,
+};
+
+pub(super) const STREAMS: GroupKeys = GroupKeys {
+    session_timeout: [
+        broker::GROUP_STREAMS_SESSION_TIMEOUT_MS,
+        broker::GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS,
+        broker::GROUP_STREAMS_MAX_SESSION_TIMEOUT_MS,
+    ],
+    heartbeat_interval: [
+        broker::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_STREAMS_MIN_HEARTBEAT_INTERVAL_MS,
+        broker::GROUP_STREAMS_MAX_HEARTBEAT_INTERVAL_MS,
+    ],
+    assignment_interval: [
+        broker::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS,
+        broker::GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS,
+    ],
+    max_size: broker::GROUP_STREAMS_MAX_SIZE,
+};
+
 impl Reader<'_> {
     /// Reads the `group.TYPE.*` properties.
-    pub(super) fn modern_group(&self, group_type: &str) -> ModernGroupSettings {
-        let int = |name: &str| self.int(&format!("group.{group_type}.{name}"));
-        let range = |name| int(&format!("min.{name}"))..=int(&format!("max.{name}"));
+    pub(super) fn modern_group(&self, keys: &GroupKeys) -> ModernGroupSettings {
+        let range = |[_, min, max]: [Key<i32>; 3]| self.get(min)..=self.get(max);
         ModernGroupSettings {
-            session_timeout_ms: int("session.timeout.ms"),
-            heartbeat_interval_ms: int("heartbeat.interval.ms"),
-            rebalance_heartbeat_interval_ms: self.int("ottla.group.rebalance.heartbeat.interval.ms"),
-            assignment_interval_ms: self.assignment_interval_ms(group_type),
-            max_size: self.unsigned(&format!("group.{group_type}.max.size")) as usize,
-            member_max_bytes: self.unsigned("message.max.bytes") as usize / 4 * 3,
-            session_timeouts_ms: range("session.timeout.ms"),
-            heartbeat_intervals_ms: range("heartbeat.interval.ms"),
-            assignment_intervals_ms: range("assignment.interval.ms"),
+            session_timeout_ms: self.get(keys.session_timeout[0]),
+            heartbeat_interval_ms: self.get(keys.heartbeat_interval[0]),
+            rebalance_heartbeat_interval_ms: i32::try_from(
+                self.get(broker::OTTLA_GROUP_REBALANCE_HEARTBEAT_INTERVAL_MS),
+            )
+            .unwrap_or(i32::MAX),
+            assignment_interval_ms: self.assignment_interval_ms(keys),
+            max_size: self.unsigned(keys.max_size) as usize,
+            member_max_bytes: self.unsigned(broker::MESSAGE_MAX_BYTES) as usize / 4 * 3,
+            session_timeouts_ms: range(keys.session_timeout),
+            heartbeat_intervals_ms: range(keys.heartbeat_interval),
+            assignment_intervals_ms: range(keys.assignment_interval),
         }
     }
 
     /// Returns `group.TYPE.assignment.interval.ms` if it is set explicitly.
-    pub(super) fn assignment_interval_ms(&self, group_type: &str) -> Option<i32> {
-        let name = format!("group.{group_type}.assignment.interval.ms");
-        self.is_set(&name).then(|| self.int(&name))
+    pub(super) fn assignment_interval_ms(&self, keys: &GroupKeys) -> Option<i32> {
+        let [key, ..] = keys.assignment_interval;
+        self.is_set(key).then(|| self.get(key))
     }
 }

@@ -10,7 +10,6 @@ use ottla_access::SecurityProtocol;
 use ottla_protocol::config::prefix::{self, is_security_property};
 use ottla_protocol::ids::NodeId;
 
-use super::auto_replication::DEFAULT_REPLICATION_FACTOR;
 use super::classic_group;
 use super::cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
 use super::connections::ConnectionLimits;
@@ -21,6 +20,7 @@ use super::groups::{GroupsConfig, codec};
 use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener, controller_names};
 use super::memory::{MemoryConfig, SIMULATED_MEMORY_BYTES};
+use super::modern_group;
 use super::reader::Reader;
 use super::registry::RegistryConfig;
 use super::remote_storage::{RemoteStorageConfig, is_plugin_property};
@@ -266,7 +266,7 @@ impl NodeConfig {
         let node_id = reader.node_id().map_err(|error| errors.push(error)).unwrap_or_default();
         let listeners = listener::read(&properties).map_err(|error| errors.push(error)).unwrap_or_default();
 
-        let http_listener = reader.host_and_port("ottla.http.listener");
+        let http_listener = reader.host_and_port(broker::OTTLA_HTTP_LISTENER);
         let http_listener = http_listener.map_err(|error| errors.push(error)).unwrap_or_default();
         let registry = reader.registry(&listeners, http_listener.as_ref().map(|(_, port)| *port));
         let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
@@ -289,7 +289,7 @@ impl NodeConfig {
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
         let log_dirs = reader.log_dirs();
-        let cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
+        let cordoned_log_dirs = reader.get(broker::CORDONED_LOG_DIRS).join(",");
         let checked = cordoned::check(&cordoned_log_dirs, &log_dirs);
         checked.map_err(|message| Vec::from([ConfigError::new(CORDONED_LOG_DIRS, message)]))?;
 
@@ -307,42 +307,46 @@ impl NodeConfig {
             lifecycle: reader.lifecycle(),
             replication: reader.replication(security.to_brokers.listener.clone()),
             leader_rebalance: reader.leader_rebalance(),
-            unclean_recovery_timeout_ms: reader.integer("ottla.unclean.recovery.timeout.ms"),
-            rack: reader.text("broker.rack"),
-            cluster_id: reader.text("ottla.cluster.id").unwrap_or_default(),
+            unclean_recovery_timeout_ms: reader.integer(broker::OTTLA_UNCLEAN_RECOVERY_TIMEOUT_MS),
+            rack: reader.get(broker::BROKER_RACK),
+            cluster_id: reader.get(broker::OTTLA_CLUSTER_ID).unwrap_or_default(),
             listeners,
-            metadata_log_dir: reader.text("metadata.log.dir").or_else(|| log_dirs.first().cloned()).unwrap_or_default(),
+            metadata_log_dir: reader
+                .get(broker::METADATA_LOG_DIR)
+                .or_else(|| log_dirs.first().cloned())
+                .unwrap_or_default(),
             log_dirs,
             cordoned_log_dirs,
             metadata_log: reader.metadata_log(),
-            num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
+            num_partitions: reader.get(broker::NUM_PARTITIONS),
             // As in Kafka, an impossibly large value is accepted here and causes an error when a topic is created.
             default_replication_factor: reader
-                .is_set(DEFAULT_REPLICATION_FACTOR)
-                .then(|| i16::try_from(reader.integer(DEFAULT_REPLICATION_FACTOR)).unwrap_or(i16::MAX)),
-            auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
-            delete_topic_enable: reader.boolean("delete.topic.enable"),
-            delete_internal_topic_enable: reader.boolean("ottla.delete.internal.topic.enable"),
-            socket_send_buffer_bytes: u32::try_from(reader.integer("socket.send.buffer.bytes")).ok(),
-            socket_receive_buffer_bytes: u32::try_from(reader.integer("socket.receive.buffer.bytes")).ok(),
-            socket_listen_backlog_size: reader.unsigned("socket.listen.backlog.size"),
+                .is_set(broker::DEFAULT_REPLICATION_FACTOR)
+                .then(|| i16::try_from(reader.integer(broker::DEFAULT_REPLICATION_FACTOR)).unwrap_or(i16::MAX)),
+            auto_create_topics_enable: reader.get(broker::AUTO_CREATE_TOPICS_ENABLE),
+            delete_topic_enable: reader.get(broker::DELETE_TOPIC_ENABLE),
+            delete_internal_topic_enable: reader.get(broker::OTTLA_DELETE_INTERNAL_TOPIC_ENABLE),
+            socket_send_buffer_bytes: u32::try_from(reader.integer(broker::SOCKET_SEND_BUFFER_BYTES)).ok(),
+            socket_receive_buffer_bytes: u32::try_from(reader.integer(broker::SOCKET_RECEIVE_BUFFER_BYTES)).ok(),
+            socket_listen_backlog_size: reader.unsigned(broker::SOCKET_LISTEN_BACKLOG_SIZE),
             connection_limits,
-            connections_max_idle_ms: u64::try_from(reader.integer("connections.max.idle.ms")).ok(),
+            connections_max_idle_ms: u64::try_from(reader.integer(broker::CONNECTIONS_MAX_IDLE_MS)).ok(),
             memory: reader.memory(SIMULATED_MEMORY_BYTES),
             http_listener,
             http_allowed_hosts,
-            metrics_max_series: reader.unsigned("ottla.metrics.max.series"),
-            fetch_max_bytes: reader.unsigned("fetch.max.bytes"),
-            max_incremental_fetch_session_cache_slots: reader.unsigned("max.incremental.fetch.session.cache.slots"),
-            max_request_partition_size_limit: reader.unsigned("max.request.partition.size.limit"),
-            producer_id_expiration_ms: reader.integer("producer.id.expiration.ms"),
+            metrics_max_series: reader.unsigned(broker::OTTLA_METRICS_MAX_SERIES),
+            fetch_max_bytes: reader.unsigned(broker::FETCH_MAX_BYTES),
+            max_incremental_fetch_session_cache_slots: reader
+                .unsigned(broker::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS),
+            max_request_partition_size_limit: reader.unsigned(broker::MAX_REQUEST_PARTITION_SIZE_LIMIT),
+            producer_id_expiration_ms: reader.integer(broker::PRODUCER_ID_EXPIRATION_MS),
             log_retention_check_interval_ms: reader.retention_check_interval_ms(),
-            log_cleaner_enable: reader.boolean("log.cleaner.enable"),
-            log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
-            log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
-            log_scrub_bytes_per_second: reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs(),
-            log_scrub_interval_ms: reader.integer("ottla.log.scrub.interval.ms"),
-            log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
+            log_cleaner_enable: reader.get(broker::LOG_CLEANER_ENABLE),
+            log_cleaner_threads: reader.unsigned(broker::LOG_CLEANER_THREADS),
+            log_cleaner_io_max_bytes_per_second: reader.get(broker::LOG_CLEANER_IO_MAX_BYTES_PER_SECOND),
+            log_scrub_bytes_per_second: reader.integer(broker::OTTLA_LOG_SCRUB_BYTES_PER_SECOND).unsigned_abs(),
+            log_scrub_interval_ms: reader.integer(broker::OTTLA_LOG_SCRUB_INTERVAL_MS),
+            log_cleaner_backoff_ms: reader.integer(broker::LOG_CLEANER_BACKOFF_MS),
             groups: reader.groups(),
             share_partitions: reader.share_partitions(),
             transactions: reader.transactions(),
@@ -397,10 +401,10 @@ impl NodeConfig {
 
 impl Reader<'_> {
     fn node_id(&self) -> Result<NodeId, ConfigError> {
-        let node = self.integer("node.id");
-        let legacy = self.integer("broker.id");
-        let has_node_id = self.is_set("node.id");
-        if self.is_set("broker.id") && legacy >= 0 && has_node_id && legacy != node {
+        let node = self.integer(broker::NODE_ID);
+        let legacy = self.integer(broker::BROKER_ID);
+        let has_node_id = self.is_set(broker::NODE_ID);
+        if self.is_set(broker::BROKER_ID) && legacy >= 0 && has_node_id && legacy != node {
             let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");
             return Err(ConfigError { key: "broker.id".to_owned(), message });
         }
@@ -411,54 +415,57 @@ impl Reader<'_> {
 
     /// One round of checks applies retention and expires producers, so the shorter interval counts.
     fn retention_check_interval_ms(&self) -> i64 {
-        let interval_ms = self.integer("log.retention.check.interval.ms");
-        let for_producers = "producer.id.expiration.check.interval.ms";
+        let interval_ms = self.integer(broker::LOG_RETENTION_CHECK_INTERVAL_MS);
+        let for_producers = broker::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS;
         if self.is_set(for_producers) { interval_ms.min(self.integer(for_producers)) } else { interval_ms }
     }
 
     fn log_dirs(&self) -> Vec<String> {
-        let dirs = self.list("log.dirs");
-        if dirs.is_empty() { self.list("log.dir") } else { dirs }
+        let dirs = self.get(broker::LOG_DIRS);
+        if dirs.is_empty() { self.get(broker::LOG_DIR) } else { dirs }
     }
 
     fn metadata_log(&self) -> MetadataLogConfig {
-        let snapshot_interval_ms = self.integer("metadata.log.max.snapshot.interval.ms");
-        let verify_interval_ms = self.integer("ottla.metadata.log.verify.interval.ms");
+        let snapshot_interval_ms = self.integer(broker::METADATA_LOG_MAX_SNAPSHOT_INTERVAL_MS);
+        let verify_interval_ms = self.integer(broker::OTTLA_METADATA_LOG_VERIFY_INTERVAL_MS);
         MetadataLogConfig {
             max_record_bytes_between_snapshots: self
-                .integer("metadata.log.max.record.bytes.between.snapshots")
+                .integer(broker::METADATA_LOG_MAX_RECORD_BYTES_BETWEEN_SNAPSHOTS)
                 .unsigned_abs(),
             max_snapshot_interval_ms: (snapshot_interval_ms > 0).then_some(snapshot_interval_ms),
-            segment_bytes: match self.unsigned("internal.metadata.log.segment.bytes") {
-                0 => self.unsigned("metadata.log.segment.bytes"),
+            segment_bytes: match self.unsigned(broker::INTERNAL_METADATA_LOG_SEGMENT_BYTES) {
+                0 => self.unsigned(broker::METADATA_LOG_SEGMENT_BYTES),
                 internal => internal,
             },
-            segment_ms: self.integer("metadata.log.segment.ms"),
+            segment_ms: self.integer(broker::METADATA_LOG_SEGMENT_MS),
             verify_interval_ms: (verify_interval_ms > 0).then_some(verify_interval_ms),
         }
     }
 
     fn groups(&self) -> GroupsConfig {
-        let int = |name| self.int(name);
         let classic = classic_group::Settings {
-            min_session_timeout_ms: int("group.min.session.timeout.ms"),
-            max_session_timeout_ms: int("group.max.session.timeout.ms"),
-            initial_rebalance_delay_ms: int("group.initial.rebalance.delay.ms"),
-            max_size: self.unsigned("group.max.size") as usize,
+            min_session_timeout_ms: self.get(broker::GROUP_MIN_SESSION_TIMEOUT_MS),
+            max_session_timeout_ms: self.get(broker::GROUP_MAX_SESSION_TIMEOUT_MS),
+            initial_rebalance_delay_ms: self.get(broker::GROUP_INITIAL_REBALANCE_DELAY_MS),
+            max_size: self.unsigned(broker::GROUP_MAX_SIZE) as usize,
         };
 
-        let protocols = self.list("group.coordinator.rebalance.protocols");
+        let protocols = self.get(broker::GROUP_COORDINATOR_REBALANCE_PROTOCOLS);
         GroupsConfig {
             classic,
             is_consumer_protocol_enabled: protocols.iter().any(|protocol| protocol == "consumer"),
-            share: self.modern_group("share"),
+            share: self.modern_group(&modern_group::SHARE),
             is_streams_protocol_enabled: protocols.iter().any(|protocol| protocol == "streams"),
             streams: self.streams_group(),
             consumer: consumer_group::Settings {
-                common: self.modern_group("consumer"),
-                assignors: self.list("group.consumer.assignors").iter().filter_map(|it| Assignor::parse(it)).collect(),
+                common: self.modern_group(&modern_group::CONSUMER),
+                assignors: self
+                    .get(broker::GROUP_CONSUMER_ASSIGNORS)
+                    .iter()
+                    .filter_map(|it| Assignor::parse(it))
+                    .collect(),
                 migration: match self
-                    .text("group.consumer.migration.policy")
+                    .get(broker::GROUP_CONSUMER_MIGRATION_POLICY)
                     .unwrap_or_default()
                     .to_lowercase()
                     .as_str()
@@ -470,25 +477,24 @@ impl Reader<'_> {
                 },
                 classic,
             },
-            lag_interval_ms: self.integer("ottla.group.lag.interval.ms"),
-            lag_max_empty_groups: self.unsigned("ottla.group.lag.max.empty.groups"),
-            offset_metadata_max_bytes: self.unsigned("offset.metadata.max.bytes"),
-            offsets_commit_timeout_ms: self.integer("offsets.commit.timeout.ms"),
-            offsets_retention_ms: self.integer("offsets.retention.minutes").saturating_mul(60_000),
-            is_offsets_retention_set: self.is_set("offsets.retention.minutes"),
-            offsets_retention_check_interval_ms: self.integer("offsets.retention.check.interval.ms"),
-            offsets_topic_partitions: int("offsets.topic.num.partitions"),
-            offsets_topic_replication_factor: i16::try_from(self.integer("offsets.topic.replication.factor"))
-                .unwrap_or(1),
-            offsets_topic_segment_bytes: self.unsigned("offsets.topic.segment.bytes"),
-            offsets_topic_compression: codec(self.integer("offsets.topic.compression.codec")),
+            lag_interval_ms: self.integer(broker::OTTLA_GROUP_LAG_INTERVAL_MS),
+            lag_max_empty_groups: self.unsigned(broker::OTTLA_GROUP_LAG_MAX_EMPTY_GROUPS),
+            offset_metadata_max_bytes: self.unsigned(broker::OFFSET_METADATA_MAX_BYTES),
+            offsets_commit_timeout_ms: self.integer(broker::OFFSETS_COMMIT_TIMEOUT_MS),
+            offsets_retention_ms: self.integer(broker::OFFSETS_RETENTION_MINUTES).saturating_mul(60_000),
+            is_offsets_retention_set: self.is_set(broker::OFFSETS_RETENTION_MINUTES),
+            offsets_retention_check_interval_ms: self.integer(broker::OFFSETS_RETENTION_CHECK_INTERVAL_MS),
+            offsets_topic_partitions: self.get(broker::OFFSETS_TOPIC_NUM_PARTITIONS),
+            offsets_topic_replication_factor: self.get(broker::OFFSETS_TOPIC_REPLICATION_FACTOR),
+            offsets_topic_segment_bytes: self.unsigned(broker::OFFSETS_TOPIC_SEGMENT_BYTES),
+            offsets_topic_compression: codec(self.integer(broker::OFFSETS_TOPIC_COMPRESSION_CODEC)),
         }
     }
 
     fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigError> {
-        const KEY: &str = "ottla.http.allowed.hosts";
+        const KEY: &str = broker::OTTLA_HTTP_ALLOWED_HOSTS.name;
 
-        let hosts = self.list(KEY);
+        let hosts = self.get(broker::OTTLA_HTTP_ALLOWED_HOSTS);
         match hosts.iter().find(|host| *host != "*" && host.contains([':', '/', '*'])) {
             None => Ok(hosts),
             Some(host) => Err(ConfigError {

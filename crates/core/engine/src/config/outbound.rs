@@ -8,13 +8,15 @@ use alloc::vec::Vec;
 use ottla_access::SecurityProtocol::{self, Plaintext};
 use ottla_protocol::config::prefix::{self, MECHANISMS};
 
+use super::Key;
+use super::broker;
 use super::reader::Reader;
 use super::security_keys;
 use super::{ConfigError, Listener, Properties, QuorumConfig, listener};
 
-const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
-const INTER_BROKER_LISTENER: &str = "inter.broker.listener.name";
-const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
+const ENABLED_MECHANISMS: &str = broker::SASL_ENABLED_MECHANISMS.name;
+const INTER_BROKER_LISTENER: &str = broker::INTER_BROKER_LISTENER_NAME.name;
+const INTER_BROKER_PROTOCOL: &str = broker::SECURITY_INTER_BROKER_PROTOCOL.name;
 
 /// How this node connects to one listener of other nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,7 +67,7 @@ impl Reader<'_> {
             }
         };
 
-        let mechanism = self.mechanism("sasl.mechanism.inter.broker.protocol", &listener, protocol, listeners);
+        let mechanism = self.mechanism(broker::SASL_MECHANISM_INTER_BROKER_PROTOCOL, &listener, protocol, listeners);
         // Tolerate a missing mechanism on a controller-only node. Kafka's controllers never connect to brokers, so
         // their configurations may lack the inter-broker settings.
         let mechanism = if own.is_empty() { mechanism.unwrap_or_default() } else { mechanism? };
@@ -74,8 +76,12 @@ impl Reader<'_> {
 
     /// Returns the property that selects the inter-broker listener, and the listener's name.
     fn inter_broker_listener(&self) -> Result<Option<(&'static str, String)>, ConfigError> {
-        let protocol = if self.is_set(INTER_BROKER_PROTOCOL) { self.text(INTER_BROKER_PROTOCOL) } else { None };
-        match (self.text(INTER_BROKER_LISTENER), protocol) {
+        let protocol = if self.is_set(broker::SECURITY_INTER_BROKER_PROTOCOL) {
+            self.get(broker::SECURITY_INTER_BROKER_PROTOCOL)
+        } else {
+            None
+        };
+        match (self.get(broker::INTER_BROKER_LISTENER_NAME), protocol) {
             (Some(_), Some(_)) => {
                 let message = format!("cannot be set together with {INTER_BROKER_LISTENER}; remove one of them");
                 Err(ConfigError::new(INTER_BROKER_PROTOCOL, message))
@@ -101,7 +107,7 @@ impl Reader<'_> {
             None => Plaintext,
         };
 
-        let mechanism = self.mechanism("sasl.mechanism.controller.protocol", &listener, protocol, listeners);
+        let mechanism = self.mechanism(broker::SASL_MECHANISM_CONTROLLER_PROTOCOL, &listener, protocol, listeners);
         let is_needed = is_used || listeners.iter().any(|it| it.is_controller);
         let mechanism = if is_needed { mechanism? } else { mechanism.unwrap_or_default() };
         Ok(Outbound { listener, protocol, mechanism })
@@ -110,7 +116,7 @@ impl Reader<'_> {
     /// Returns the mechanism that `key` selects for the listener `name`, or else the listener's only enabled mechanism.
     fn mechanism(
         &self,
-        key: &str,
+        key: Key<Option<String>>,
         name: &str,
         protocol: SecurityProtocol,
         listeners: &[Listener],
@@ -128,14 +134,17 @@ impl Reader<'_> {
         let choices: Vec<&str> = choices.copied().collect();
 
         let only = if let [only] = &enabled[..] { Some(only.clone()) } else { None };
-        let configured = if self.is_set(key) { self.text(key) } else { None };
+        let configured = if self.is_set(key) { self.get(key) } else { None };
         if let Some(mechanism) = configured.or(only)
             && choices.contains(&mechanism.as_str())
         {
             return Ok(Some(mechanism));
         }
 
-        Err(ConfigError::new(key, format!("must be a mechanism of the listener {name}: one of {}", choices.join(", "))))
+        Err(ConfigError::new(
+            key.name,
+            format!("must be a mechanism of the listener {name}: one of {}", choices.join(", ")),
+        ))
     }
 }
 

@@ -3,6 +3,7 @@
 use alloc::borrow::ToOwned as _;
 use alloc::string::String;
 
+use super::broker;
 use super::reader::Reader;
 use super::{ConfigError, Listener};
 
@@ -43,8 +44,8 @@ impl Reader<'_> {
         listeners: &[Listener],
         http_port: Option<u16>,
     ) -> Result<RegistryConfig, ConfigError> {
-        let is_enabled = self.boolean("ottla.registry.enable");
-        let explicit = self.host_and_port("ottla.registry.listener")?;
+        let is_enabled = self.get(broker::OTTLA_REGISTRY_ENABLE);
+        let explicit = self.host_and_port(broker::OTTLA_REGISTRY_LISTENER)?;
         let is_listener_explicit = explicit.is_some();
 
         // By default, bind the same host as the broker listener. This grants no extra access, because the broker's
@@ -55,12 +56,13 @@ impl Reader<'_> {
             explicit.unwrap_or_else(|| (listener.host.clone(), if picks_free_ports { 0 } else { DEFAULT_PORT }))
         });
 
-        let topic = self.text("ottla.registry.topic").ok_or_else(|| ConfigError {
+        let topic = self.get(broker::OTTLA_REGISTRY_TOPIC).ok_or_else(|| ConfigError {
             key: "ottla.registry.topic".to_owned(),
             message: "must not be empty; to disable the registry, set ottla.registry.enable=false".to_owned(),
         })?;
 
-        let compatibility_level = self.text("ottla.registry.compatibility.level").expect("the property has a default");
+        let compatibility_level =
+            self.get(broker::OTTLA_REGISTRY_COMPATIBILITY_LEVEL).expect("the property has a default");
         Ok(RegistryConfig { is_enabled, topic, compatibility_level, listener, is_listener_explicit })
     }
 }

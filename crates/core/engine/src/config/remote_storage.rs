@@ -8,20 +8,21 @@ use core::fmt;
 
 use ottla_protocol::remote::BackupRequests;
 
+use super::broker;
 use super::error::ConfigError;
 use super::reader::Reader;
 
 /// The property that names the store.
-pub const REMOTE_STORAGE_URL: &str = "ottla.remote.storage.url";
+pub const REMOTE_STORAGE_URL: &str = broker::OTTLA_REMOTE_STORAGE_URL.name;
 /// The property that keeps brokers from modifying the store.
-pub const REMOTE_STORAGE_READ_ONLY: &str = "ottla.remote.storage.read.only";
+pub const REMOTE_STORAGE_READ_ONLY: &str = broker::OTTLA_REMOTE_STORAGE_READ_ONLY.name;
 /// The properties of the backup.
-pub(crate) const BACKUP_INTERVAL: &str = "ottla.backup.interval.ms";
-pub(crate) const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
-pub(crate) const BACKUP_REQUEST: &str = "ottla.backup.request";
-pub(crate) const PURGE_REQUEST: &str = "ottla.backup.purge.request";
-const OPTIONS: &str = "ottla.remote.storage.options";
-const PLUGIN_CLASS: &str = "remote.log.storage.manager.class.name";
+pub(crate) const BACKUP_INTERVAL: &str = broker::OTTLA_BACKUP_INTERVAL_MS.name;
+pub(crate) const BACKUP_RETENTION: &str = broker::OTTLA_BACKUP_RETENTION_MS.name;
+pub(crate) const BACKUP_REQUEST: &str = broker::OTTLA_BACKUP_REQUEST.name;
+pub(crate) const PURGE_REQUEST: &str = broker::OTTLA_BACKUP_PURGE_REQUEST.name;
+const OPTIONS: &str = broker::OTTLA_REMOTE_STORAGE_OPTIONS.name;
+const PLUGIN_CLASS: &str = broker::REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME.name;
 const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";
 const AIVEN_PLUGIN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
 
@@ -121,27 +122,27 @@ pub(super) fn is_plugin_property(name: &str) -> bool {
 impl Reader<'_> {
     /// Reads all settings but the store, which cannot change.
     pub(super) fn remote_storage(&self, store: Option<Store>) -> RemoteStorageConfig {
-        let topic = |name| self.integer(&format!("rlmm.config.remote.log.metadata.topic.{name}"));
-        let backup_interval_ms = self.integer(BACKUP_INTERVAL);
+        let backup_interval_ms = self.integer(broker::OTTLA_BACKUP_INTERVAL_MS);
         RemoteStorageConfig {
             store,
-            chunk_bytes: self.unsigned("rsm.config.chunk.size"),
-            is_read_only: self.boolean(REMOTE_STORAGE_READ_ONLY),
+            chunk_bytes: self.unsigned(broker::RSM_CONFIG_CHUNK_SIZE),
+            is_read_only: self.get(broker::OTTLA_REMOTE_STORAGE_READ_ONLY),
             backup_interval_ms: (backup_interval_ms > 0).then_some(backup_interval_ms),
-            backup_retention_ms: self.integer(BACKUP_RETENTION),
+            backup_retention_ms: self.integer(broker::OTTLA_BACKUP_RETENTION_MS),
             backup_requests: BackupRequests {
-                backup: self.integer(BACKUP_REQUEST),
-                purge: self.integer(PURGE_REQUEST),
+                backup: self.integer(broker::OTTLA_BACKUP_REQUEST),
+                purge: self.integer(broker::OTTLA_BACKUP_PURGE_REQUEST),
             },
-            copy_rate: self.integer("remote.log.manager.copy.max.bytes.per.second"),
-            fetch_rate: self.integer("remote.log.manager.fetch.max.bytes.per.second"),
-            fetch_max_wait_ms: self.integer("remote.fetch.max.wait.ms"),
-            list_offsets_timeout_ms: self.integer("remote.list.offsets.request.timeout.ms"),
-            max_backoff_ms: self.integer("remote.log.manager.task.interval.ms"),
-            skips_uploaded_records: self.boolean("follower.fetch.last.tiered.offset.enable"),
-            topic_partitions: i32::try_from(topic("num.partitions")).unwrap_or(i32::MAX),
-            topic_replication_factor: i16::try_from(topic("replication.factor")).unwrap_or(i16::MAX),
-            topic_min_isr: u32::try_from(topic("min.isr")).unwrap_or(1),
+            copy_rate: self.integer(broker::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND),
+            fetch_rate: self.integer(broker::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND),
+            fetch_max_wait_ms: self.integer(broker::REMOTE_FETCH_MAX_WAIT_MS),
+            list_offsets_timeout_ms: self.integer(broker::REMOTE_LIST_OFFSETS_REQUEST_TIMEOUT_MS),
+            max_backoff_ms: self.integer(broker::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS),
+            skips_uploaded_records: self.get(broker::FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE),
+            topic_partitions: self.get(broker::RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_NUM_PARTITIONS),
+            topic_replication_factor: self.get(broker::RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_REPLICATION_FACTOR),
+            topic_min_isr: u32::try_from(self.integer(broker::RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_MIN_ISR))
+                .unwrap_or(1),
         }
     }
 
@@ -150,16 +151,18 @@ impl Reader<'_> {
         let plugin = |name: &str| self.layers.properties.get(&format!("rsm.config.{name}")).map(|it| it.trim());
         let reject = |key: &str, message: String| Err(ConfigError::new(key, message));
 
-        let url = self.text(REMOTE_STORAGE_URL);
-        let uses_plugin = self.boolean("remote.log.storage.system.enable");
+        let url = self.get(broker::OTTLA_REMOTE_STORAGE_URL);
+        let uses_plugin = self.get(broker::REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
         if url.is_none() && !uses_plugin {
-            return match self.integer(BACKUP_INTERVAL) {
+            return match self.integer(broker::OTTLA_BACKUP_INTERVAL_MS) {
                 1.. => reject(BACKUP_INTERVAL, format!("backups need a store; set {REMOTE_STORAGE_URL}")),
                 _ => Ok(None),
             };
         }
 
-        if let Some(class) = self.text(PLUGIN_CLASS).filter(|class| class != AIVEN_PLUGIN) {
+        if let Some(class) =
+            self.get(broker::REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME).filter(|class| class != AIVEN_PLUGIN)
+        {
             return reject(
                 PLUGIN_CLASS,
                 format!("Ottla can use the remote segments of {AIVEN_PLUGIN}, but not those of {class}"),
@@ -181,7 +184,7 @@ impl Reader<'_> {
 
         let option = |(name, option): &(&str, &str)| Some(((*option).to_owned(), plugin(name)?.to_owned()));
         let mut options: Vec<_> = PLUGIN_OPTIONS.iter().filter_map(option).collect();
-        for pair in self.text(OPTIONS).iter().flat_map(|text| text.split(',')) {
+        for pair in self.get(broker::OTTLA_REMOTE_STORAGE_OPTIONS).iter().flat_map(|text| text.split(',')) {
             // The store quotes an unknown name, so a name must not be a part of a mistyped secret.
             let is_name = |name: &str| name.trim().bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_');
             let Some((name, value)) = pair.split_once('=').filter(|(name, _)| is_name(name)) else {

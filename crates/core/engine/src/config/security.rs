@@ -10,6 +10,8 @@ use ottla_access::SecurityProtocol;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramCredential;
 
+use super::Key;
+use super::broker;
 use super::outbound::{self, Outbound};
 use super::reader::Reader;
 use super::security_keys::{self, CLIENT_AUTH};
@@ -78,40 +80,40 @@ impl Reader<'_> {
         listeners.iter().try_for_each(|listener| outbound::check_mechanisms(properties, listener))?;
         self.check_early_start(listeners)?;
 
-        let window = |samples: u32, size| samples.max(1).saturating_mul(self.unsigned(size));
+        let window = |samples: u32, size: Key<i32>| samples.max(1).saturating_mul(self.unsigned(size));
         Ok(SecurityConfig {
             authorizer: self.authorizer(listeners)?,
-            quota_burst_seconds: window(self.unsigned("quota.window.num") - 1, "quota.window.size.seconds"),
+            quota_burst_seconds: window(self.unsigned(broker::QUOTA_WINDOW_NUM) - 1, broker::QUOTA_WINDOW_SIZE_SECONDS),
             controller_quota_burst_seconds: window(
-                self.unsigned("controller.quota.window.num"),
-                "controller.quota.window.size.seconds",
+                self.unsigned(broker::CONTROLLER_QUOTA_WINDOW_NUM),
+                broker::CONTROLLER_QUOTA_WINDOW_SIZE_SECONDS,
             ),
-            is_dynamic: self.boolean("ottla.dynamic.security.enable"),
-            allows_dn_changes: self.boolean("ssl.allow.dn.changes"),
-            allows_san_changes: self.boolean("ssl.allow.san.changes"),
-            authentication_timeout_ms: self.unsigned("ottla.authentication.timeout.ms"),
-            failed_authentication_delay_ms: self.unsigned("connection.failed.authentication.delay.ms"),
-            sasl_max_receive_bytes: self.unsigned("sasl.server.max.receive.size"),
-            reload_interval_ms: self.unsigned("ottla.ssl.reload.interval.ms"),
+            is_dynamic: self.get(broker::OTTLA_DYNAMIC_SECURITY_ENABLE),
+            allows_dn_changes: self.get(broker::SSL_ALLOW_DN_CHANGES),
+            allows_san_changes: self.get(broker::SSL_ALLOW_SAN_CHANGES),
+            authentication_timeout_ms: self.unsigned(broker::OTTLA_AUTHENTICATION_TIMEOUT_MS),
+            failed_authentication_delay_ms: self.unsigned(broker::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS),
+            sasl_max_receive_bytes: self.unsigned(broker::SASL_SERVER_MAX_RECEIVE_SIZE),
+            reload_interval_ms: self.unsigned(broker::OTTLA_SSL_RELOAD_INTERVAL_MS),
             bootstrap_credentials: Vec::new(),
             uses_bootstrap_credentials: properties.contains_key("ottla.sasl.scram.bootstrap.credentials"),
-            http: self.http_security("ottla.http.security.protocol", listeners),
-            registry: self.http_security("ottla.registry.security.protocol", listeners),
-            http_anonymous: self.list("ottla.http.anonymous.access"),
+            http: self.http_security(broker::OTTLA_HTTP_SECURITY_PROTOCOL, listeners),
+            registry: self.http_security(broker::OTTLA_REGISTRY_SECURITY_PROTOCOL, listeners),
+            http_anonymous: self.get(broker::OTTLA_HTTP_ANONYMOUS_ACCESS),
             to_brokers: self.outbound_to_brokers(listeners)?,
             to_controllers: self.outbound_to_controllers(listeners, quorum)?,
         })
     }
 
     fn authorizer(&self, listeners: &[Listener]) -> Result<Option<Authorizer>, ConfigError> {
-        let Some(class) = self.text("authorizer.class.name") else { return Ok(None) };
+        let Some(class) = self.get(broker::AUTHORIZER_CLASS_NAME) else { return Ok(None) };
         if class != STANDARD_AUTHORIZER {
             let message = format!("Ottla cannot load {class}; use {STANDARD_AUTHORIZER}");
             return Err(ConfigError::new("authorizer.class.name", message));
         }
 
         let super_users =
-            Authorizer::parse_super_users(&self.text("super.users").unwrap_or_default()).map_err(|entry| {
+            Authorizer::parse_super_users(&self.get(broker::SUPER_USERS).unwrap_or_default()).map_err(|entry| {
                 ConfigError::new(
                     "super.users",
                     format!("'{entry}' is invalid; expected a list such as User:admin;User:broker"),
@@ -121,7 +123,7 @@ impl Reader<'_> {
         let has_logins = |listener: &Listener| listener.protocol.uses_sasl() || self.client_auth(listener) != "none";
         Ok(Some(Authorizer {
             super_users,
-            allows_if_no_acl_found: self.boolean("allow.everyone.if.no.acl.found"),
+            allows_if_no_acl_found: self.get(broker::ALLOW_EVERYONE_IF_NO_ACL_FOUND),
             has_logins: listeners.iter().filter(|listener| !listener.is_controller).any(has_logins),
         }))
     }
@@ -137,14 +139,14 @@ impl Reader<'_> {
     }
 
     fn check_early_start(&self, listeners: &[Listener]) -> Result<(), ConfigError> {
-        let names = self.list("early.start.listeners");
+        let names = self.get(broker::EARLY_START_LISTENERS);
         let is_early = |listener: &Listener| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
         let Some(listener) = listeners.iter().find(|it| !it.is_controller && is_early(it)) else { return Ok(()) };
         let message = format!("a broker listener starts only after the ACLs are loaded; remove {}", listener.name);
         Err(ConfigError::new("early.start.listeners", message))
     }
 
-    fn http_security(&self, key: &str, listeners: &[Listener]) -> HttpSecurity {
+    fn http_security(&self, key: Key<Option<String>>, listeners: &[Listener]) -> HttpSecurity {
         let is_broker = self.has_role("broker");
         let candidates = || listeners.iter().filter(|listener| listener.is_controller != is_broker);
 
@@ -152,7 +154,7 @@ impl Reader<'_> {
             |listener: &&Listener| listener.protocol.uses_sasl() || self.client_auth(listener) == "required";
 
         let mirrored = candidates().find(authenticates).or_else(|| candidates().find(|it| it.protocol.uses_tls()));
-        let configured = self.text(key).and_then(|name| SecurityProtocol::from_name(&name));
+        let configured = self.get(key).and_then(|name| SecurityProtocol::from_name(&name));
         HttpSecurity {
             protocol: configured.or(mirrored.map(|it| it.protocol)).unwrap_or(SecurityProtocol::Plaintext),
             mirrored_listener: mirrored.map(|listener| listener.name.clone()),

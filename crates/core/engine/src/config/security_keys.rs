@@ -13,7 +13,7 @@ use ottla_protocol::config::prefix::{
 
 use super::{ConfigError, Listener, Properties, broker, listener};
 
-pub(super) const CLIENT_AUTH: &str = "ssl.client.auth";
+pub(super) const CLIENT_AUTH: &str = broker::SSL_CLIENT_AUTH.name;
 
 /// Checks that each listener prefix refers to a known listener. Otherwise a typo would leave the intended listener
 /// without that setting. An empty value restricts nothing, and is often left over from an example.

@@ -3,20 +3,23 @@
 use alloc::string::String;
 use core::ops::RangeInclusive;
 
+use super::Key;
+use super::broker;
 use super::layers::ConfigMap;
 use super::offset_reset::OffsetReset;
 use super::reader::Reader;
+use super::topic;
 
 /// The group config that names the dead-letter topic.
 pub(crate) const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The group config that copies a record's key and value into its dead letter.
 pub(crate) const DEAD_LETTER_COPIES: &str = "errors.deadletterqueue.copy.record.enable";
 /// The topic config that lets share groups use a topic as their dead-letter topic.
-pub(crate) const DEAD_LETTERS_ALLOWED: &str = "errors.deadletterqueue.group.enable";
+pub(crate) const DEAD_LETTERS_ALLOWED: &str = topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name;
 /// The broker property with the prefix that the name of a dead-letter topic must have.
-pub(crate) const DEAD_LETTER_PREFIX: &str = "errors.deadletterqueue.topic.name.prefix";
+pub(crate) const DEAD_LETTER_PREFIX: &str = broker::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX.name;
 /// The broker property that lets the broker create a missing dead-letter topic, and gives each group a default one.
-pub(crate) const DEAD_LETTER_AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics.enable";
+pub(crate) const DEAD_LETTER_AUTO_CREATE: &str = broker::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE.name;
 
 /// The broker's defaults and limits for share-partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,19 +76,30 @@ pub(crate) enum DeadLetterTopic<'a> {
 
 impl Reader<'_> {
     pub(super) fn share_partitions(&self) -> SharePartitionConfig {
-        let int = |name: &str| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
-        let bounded = |name: &str| {
-            let of = |infix: &str| int(&["group.share.", infix, name].concat());
-            Bounded { default: of(""), bounds: of("min.")..=of("max.") }
+        let bounded = |[default, min, max]: [Key<i32>; 3]| Bounded {
+            default: self.get(default),
+            bounds: self.get(min)..=self.get(max),
         };
         SharePartitionConfig {
-            lock_duration_ms: bounded("record.lock.duration.ms"),
-            delivery_count_limit: bounded("delivery.count.limit"),
-            max_record_locks: bounded("partition.max.record.locks"),
-            backoff_ms: Bounded { default: 2000, bounds: 0..=int("group.share.max.release.backoff.ms") },
-            max_sessions: self.unsigned("group.share.max.share.sessions") as usize,
-            dead_letter_prefix: self.text(DEAD_LETTER_PREFIX).unwrap_or_default(),
-            creates_dead_letter_topics: self.boolean(DEAD_LETTER_AUTO_CREATE),
+            lock_duration_ms: bounded([
+                broker::GROUP_SHARE_RECORD_LOCK_DURATION_MS,
+                broker::GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS,
+                broker::GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS,
+            ]),
+            delivery_count_limit: bounded([
+                broker::GROUP_SHARE_DELIVERY_COUNT_LIMIT,
+                broker::GROUP_SHARE_MIN_DELIVERY_COUNT_LIMIT,
+                broker::GROUP_SHARE_MAX_DELIVERY_COUNT_LIMIT,
+            ]),
+            max_record_locks: bounded([
+                broker::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS,
+                broker::GROUP_SHARE_MIN_PARTITION_MAX_RECORD_LOCKS,
+                broker::GROUP_SHARE_MAX_PARTITION_MAX_RECORD_LOCKS,
+            ]),
+            backoff_ms: Bounded { default: 2000, bounds: 0..=self.get(broker::GROUP_SHARE_MAX_RELEASE_BACKOFF_MS) },
+            max_sessions: self.unsigned(broker::GROUP_SHARE_MAX_SHARE_SESSIONS) as usize,
+            dead_letter_prefix: self.get(broker::ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX).unwrap_or_default(),
+            creates_dead_letter_topics: self.get(broker::ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use ottla_protocol::records::Compression;
 
+use super::broker;
 use super::groups::codec;
 use super::reader::Reader;
 
@@ -32,17 +33,15 @@ pub struct ShareStateConfig {
 impl Reader<'_> {
     pub(super) fn share_state(&self) -> ShareStateConfig {
         ShareStateConfig {
-            updates_per_snapshot: self.unsigned("share.coordinator.snapshot.update.records.per.snapshot"),
-            cold_snapshot_interval_ms: self.integer("share.coordinator.cold.partition.snapshot.interval.ms"),
-            prune_interval_ms: self.integer("share.coordinator.state.topic.prune.interval.ms"),
-            write_timeout_ms: self.integer("share.coordinator.write.timeout.ms"),
-            compression: codec(self.integer("share.coordinator.state.topic.compression.codec")),
-            topic_partitions: i32::try_from(self.integer("share.coordinator.state.topic.num.partitions"))
-                .unwrap_or(i32::MAX),
-            topic_replication_factor: i16::try_from(self.integer("share.coordinator.state.topic.replication.factor"))
-                .unwrap_or(i16::MAX),
-            topic_min_isr: self.unsigned("share.coordinator.state.topic.min.isr"),
-            topic_segment_bytes: self.unsigned("share.coordinator.state.topic.segment.bytes"),
+            updates_per_snapshot: self.unsigned(broker::SHARE_COORDINATOR_SNAPSHOT_UPDATE_RECORDS_PER_SNAPSHOT),
+            cold_snapshot_interval_ms: self.integer(broker::SHARE_COORDINATOR_COLD_PARTITION_SNAPSHOT_INTERVAL_MS),
+            prune_interval_ms: self.integer(broker::SHARE_COORDINATOR_STATE_TOPIC_PRUNE_INTERVAL_MS),
+            write_timeout_ms: self.integer(broker::SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
+            compression: codec(self.integer(broker::SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)),
+            topic_partitions: self.get(broker::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS),
+            topic_replication_factor: self.get(broker::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR),
+            topic_min_isr: self.unsigned(broker::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR),
+            topic_segment_bytes: self.unsigned(broker::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES),
         }
     }
 }

@@ -4,7 +4,9 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
+use super::broker;
 use super::layers::ConfigMap;
+use super::modern_group;
 use super::modern_group::{ModernGroupSettings, clamped};
 use super::reader::Reader;
 
@@ -52,11 +54,11 @@ impl Reader<'_> {
     /// Reads the `group.streams.*` properties.
     pub(super) fn streams_group(&self) -> Settings {
         Settings {
-            common: self.modern_group("streams"),
-            standby_replicas: self.int("group.streams.num.standby.replicas"),
-            standby_replica_counts: 0..=self.int("group.streams.max.standby.replicas"),
-            initial_rebalance_delay_ms: self.int("group.streams.initial.rebalance.delay.ms"),
-            rack_aware_tags: self.list("group.streams.rack.aware.assignment.tags"),
+            common: self.modern_group(&modern_group::STREAMS),
+            standby_replicas: self.get(broker::GROUP_STREAMS_NUM_STANDBY_REPLICAS),
+            standby_replica_counts: 0..=self.get(broker::GROUP_STREAMS_MAX_STANDBY_REPLICAS),
+            initial_rebalance_delay_ms: self.get(broker::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS),
+            rack_aware_tags: self.get(broker::GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS),
         }
     }
 }

@@ -2,15 +2,14 @@
 
 use alloc::format;
 
-pub use ottla_protocol::config::topic::{EXTENSIONS, FLUSH_BEFORE_ACK, KEYS, all, find, restore};
-pub(super) use ottla_protocol::config::topic::{INTERNAL_SEGMENT_BYTES, schema_validation};
+pub use ottla_protocol::config::topic::*;
 
 use super::{ConfigKey, Validate as _};
 
 /// Returns the configs to list when describing a topic that has these overrides.
 pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
     let is_set = |key: &&ConfigKey| overrides.contains_key(key.name);
-    let standard = KEYS.iter().filter(move |key| key.name != INTERNAL_SEGMENT_BYTES || is_set(key));
+    let standard = KEYS.iter().filter(move |key| key.name != INTERNAL_SEGMENT_BYTES.name || is_set(key));
     standard.chain(EXTENSIONS.iter().filter(is_set))
 }
 

@@ -1,14 +1,12 @@
 //! The typed configuration of a topic, resolved from its layers.
 
-use alloc::borrow::ToOwned as _;
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::balancer::AUTO_REPLICATION;
-use ottla_protocol::balancer::MOVING_PARTITIONS;
-use ottla_protocol::config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_protocol::config::topic::hold::Hold;
 use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 use ottla_protocol::records::{
@@ -19,12 +17,15 @@ use super::layers::{ConfigMap, Layers, Source};
 use super::memory::MemoryConfig;
 use super::reader::Reader;
 use super::remote_storage::REMOTE_STORAGE_URL;
-use super::topic::schema_validation;
-use super::value::ConfigValue;
-use super::{ThrottledReplicas, topic};
+use super::value::FromConfig;
+use super::{Key, ThrottledReplicas, broker, topic};
 
 /// Kafka's default for `max.decompressed.message.bytes`.
 const UNLIMITED_DECOMPRESSION: u32 = 2_147_483_639;
+
+/// The retention, the local retention and the copy lag.
+const TIME_LIMITS: [Key<i64>; 3] = [topic::RETENTION_MS, topic::LOCAL_RETENTION_MS, topic::REMOTE_COPY_LAG_MS];
+const SIZE_LIMITS: [Key<i64>; 3] = [topic::RETENTION_BYTES, topic::LOCAL_RETENTION_BYTES, topic::REMOTE_COPY_LAG_BYTES];
 
 /// The effective configuration of a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +76,8 @@ pub struct ElectionConfig {
 
 impl ElectionConfig {
     /// The names of these topic configs, and of the config that their defaults depend on.
-    pub const KEYS: [&'static str; 3] = ["min.insync.replicas", "unclean.leader.election.enable", AUTO_REPLICATION];
+    pub const KEYS: [&'static str; 3] =
+        [topic::MIN_INSYNC_REPLICAS.name, topic::UNCLEAN_LEADER_ELECTION_ENABLE.name, AUTO_REPLICATION];
 }
 
 /// Reads one topic's settings through the layers.
@@ -86,45 +88,45 @@ pub(super) struct TopicReader<'a> {
 
 impl TopicReader<'_> {
     fn read(&self) -> TopicConfig {
-        let policy = self.list("cleanup.policy");
-        let is_tiered = self.boolean("remote.storage.enable");
+        let policy = self.get(topic::CLEANUP_POLICY);
+        let is_tiered = self.get(topic::REMOTE_STORAGE_ENABLE);
         let policy = CleanupPolicy {
             delete: policy.iter().any(|item| item == "delete"),
             // A tiered topic can only inherit this. Ending the tiering instead would delete its remote records.
             compact: policy.iter().any(|item| item == "compact") && !is_tiered,
         };
 
-        let max_compaction_lag_ms = self.bounded("max.compaction.lag.ms");
+        let max_compaction_lag_ms = self.bounded(topic::MAX_COMPACTION_LAG_MS);
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
         // (KIP-354).
         let segment_ms_max = if policy.compact { max_compaction_lag_ms.unwrap_or(i64::MAX) } else { i64::MAX };
-        let retention_ms = self.integer("retention.ms");
+        let retention_ms = self.get(topic::RETENTION_MS);
         let mut log = LogConfig {
             cleanup_policy: policy,
             compression: self.compression(),
-            delete_retention_ms: self.integer("delete.retention.ms"),
-            file_delete_delay_ms: self.integer("file.delete.delay.ms"),
-            flush_messages: self.bounded("flush.messages").map(i64::unsigned_abs),
-            flush_ms: self.bounded("flush.ms"),
+            delete_retention_ms: self.get(topic::DELETE_RETENTION_MS),
+            file_delete_delay_ms: self.get(topic::FILE_DELETE_DELAY_MS),
+            flush_messages: self.bounded(topic::FLUSH_MESSAGES).map(i64::unsigned_abs),
+            flush_ms: self.bounded(topic::FLUSH_MS),
             flush_scope: self.flush_scope(),
-            index_interval_bytes: self.unsigned("index.interval.bytes"),
+            index_interval_bytes: self.unsigned(topic::INDEX_INTERVAL_BYTES),
             max_compaction_lag_ms,
-            max_message_bytes: self.unsigned("max.message.bytes"),
-            timestamp_after_max_ms: self.integer("message.timestamp.after.max.ms"),
-            timestamp_before_max_ms: self.integer("message.timestamp.before.max.ms"),
+            max_message_bytes: self.unsigned(topic::MAX_MESSAGE_BYTES),
+            timestamp_after_max_ms: self.get(topic::MESSAGE_TIMESTAMP_AFTER_MAX_MS),
+            timestamp_before_max_ms: self.get(topic::MESSAGE_TIMESTAMP_BEFORE_MAX_MS),
             timestamp_type: self.timestamp_type(),
-            min_cleanable_dirty_ratio_ppm: self.parts_per_million("min.cleanable.dirty.ratio"),
-            min_compaction_lag_ms: self.integer("min.compaction.lag.ms"),
-            preallocate: self.boolean("preallocate"),
-            retention_bytes: u64::try_from(self.integer("retention.bytes")).ok(),
+            min_cleanable_dirty_ratio_ppm: self.parts_per_million(topic::MIN_CLEANABLE_DIRTY_RATIO),
+            min_compaction_lag_ms: self.get(topic::MIN_COMPACTION_LAG_MS),
+            preallocate: self.get(topic::PREALLOCATE),
+            retention_bytes: u64::try_from(self.get(topic::RETENTION_BYTES)).ok(),
             retention_ms: (retention_ms >= 0).then_some(retention_ms),
             segment_bytes: match self.unsigned(topic::INTERNAL_SEGMENT_BYTES) {
-                0 => self.unsigned("segment.bytes"),
+                0 => self.unsigned(topic::SEGMENT_BYTES),
                 internal => internal,
             },
-            segment_index_bytes: self.unsigned("segment.index.bytes"),
-            segment_jitter_ms: self.integer("segment.jitter.ms"),
-            segment_ms: self.integer("segment.ms").min(segment_ms_max),
+            segment_index_bytes: self.unsigned(topic::SEGMENT_INDEX_BYTES),
+            segment_jitter_ms: self.get(topic::SEGMENT_JITTER_MS),
+            segment_ms: self.get(topic::SEGMENT_MS).min(segment_ms_max),
             tiering: is_tiered.then(|| self.tiering()),
         };
 
@@ -140,21 +142,35 @@ impl TopicReader<'_> {
         TopicConfig {
             log: Arc::new(log),
             is_restoring,
-            hold: Hold::of(self.list(HOLD_GROUPS)).map(Arc::new),
+            hold: Hold::of(self.get(topic::OTTLA_RETENTION_HOLD_GROUPS)).map(Arc::new),
             min_insync_replicas: self.layers.min_insync_replicas(self.overrides),
-            unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
-            accepts_dead_letters: self.boolean("errors.deadletterqueue.group.enable"),
-            max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
-            key_schema: self.schema_rule(schema_validation::FOR_KEYS),
-            value_schema: self.schema_rule(schema_validation::FOR_VALUES),
-            leader_throttled_replicas: self.throttled_replicas("leader"),
-            follower_throttled_replicas: self.throttled_replicas("follower"),
+            unclean_leader_election_enable: self.get(topic::UNCLEAN_LEADER_ELECTION_ENABLE),
+            accepts_dead_letters: self.get(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE),
+            max_decompressed_message_bytes: self.unsigned(topic::MAX_DECOMPRESSED_MESSAGE_BYTES),
+            key_schema: self.schema_rule(
+                topic::CONFLUENT_KEY_SCHEMA_VALIDATION,
+                topic::CONFLUENT_KEY_SUBJECT_NAME_STRATEGY,
+                topic::OTTLA_KEY_PAYLOAD_VALIDATION,
+            ),
+            value_schema: self.schema_rule(
+                topic::CONFLUENT_VALUE_SCHEMA_VALIDATION,
+                topic::CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY,
+                topic::OTTLA_VALUE_PAYLOAD_VALIDATION,
+            ),
+            leader_throttled_replicas: self.throttled_replicas(
+                topic::LEADER_REPLICATION_THROTTLED_REPLICAS,
+                broker::LEADER_REPLICATION_THROTTLED_RATE,
+            ),
+            follower_throttled_replicas: self.throttled_replicas(
+                topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS,
+                broker::FOLLOWER_REPLICATION_THROTTLED_RATE,
+            ),
         }
     }
 
     fn flush_scope(&self) -> FlushScope {
-        let flushes_each_append = self.integer("flush.messages") == 1 || self.integer("flush.ms") == 0;
-        if self.boolean(topic::FLUSH_BEFORE_ACK) || flushes_each_append {
+        let flushes_each_append = self.get(topic::FLUSH_MESSAGES) == 1 || self.get(topic::FLUSH_MS) == 0;
+        if self.get(topic::OTTLA_FLUSH_BEFORE_ACK) || flushes_each_append {
             FlushScope::Everything
         } else {
             FlushScope::Essential
@@ -162,8 +178,8 @@ impl TopicReader<'_> {
     }
 
     fn tiering(&self) -> Tiering {
-        let [(local_ms, lag_ms), (local_bytes, lag_bytes)] = ["ms", "bytes"].map(|unit| {
-            let [_, local, lag] = self.limits(unit).map(|limit| (limit >= 0).then_some(limit));
+        let [(local_ms, lag_ms), (local_bytes, lag_bytes)] = [TIME_LIMITS, SIZE_LIMITS].map(|keys| {
+            let [_, local, lag] = self.limits(keys).map(|limit| (limit >= 0).then_some(limit));
             (local, lag.or(local))
         });
         Tiering {
@@ -171,14 +187,13 @@ impl TopicReader<'_> {
             local_retention_ms: local_ms,
             copy_lag_bytes: lag_bytes.map(i64::unsigned_abs),
             copy_lag_ms: lag_ms,
-            is_copy_disabled: self.boolean("remote.log.copy.disable"),
+            is_copy_disabled: self.get(topic::REMOTE_LOG_COPY_DISABLE),
         }
     }
 
-    /// Returns the retention, the local retention with -2 resolved, and the copy lag, in `ms` or in `bytes`.
-    fn limits(&self, unit: &str) -> [i64; 3] {
-        let names = ["retention", "local.retention", "remote.copy.lag"];
-        let [total, local, lag] = names.map(|name| self.integer(&format!("{name}.{unit}")));
+    /// Returns the retention, the local retention with -2 resolved, and the copy lag.
+    fn limits(&self, keys: [Key<i64>; 3]) -> [i64; 3] {
+        let [total, local, lag] = keys.map(|key| self.get(key));
         [total, if local == -2 { total } else { local }, lag]
     }
 
@@ -191,7 +206,7 @@ impl TopicReader<'_> {
             ));
         }
 
-        if self.list("cleanup.policy").iter().any(|policy| policy == "compact") {
+        if self.get(topic::CLEANUP_POLICY).iter().any(|policy| policy == "compact") {
             return Err(
                 "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an \
                 empty list."
@@ -199,8 +214,8 @@ impl TopicReader<'_> {
             );
         }
 
-        for unit in ["ms", "bytes"] {
-            let [total, local, lag] = self.limits(unit);
+        for (unit, keys) in [("ms", TIME_LIMITS), ("bytes", SIZE_LIMITS)] {
+            let [total, local, lag] = self.limits(keys);
             if total >= 0 && !(0..=total).contains(&local) {
                 return Err(format!("local.retention.{unit} ({local}) must not exceed retention.{unit} ({total})"));
             }
@@ -208,7 +223,7 @@ impl TopicReader<'_> {
                 return Err(format!("remote.copy.lag.{unit} ({lag}) must not exceed the local retention ({local})"));
             }
 
-            if local != total && self.boolean("remote.log.copy.disable") {
+            if local != total && self.get(topic::REMOTE_LOG_COPY_DISABLE) {
                 return Err(format!(
                     "With remote.log.copy.disable=true, local.retention.{unit} must be -2 or equal retention.{unit}"
                 ));
@@ -218,16 +233,14 @@ impl TopicReader<'_> {
         Ok(())
     }
 
-    /// `side` is `leader` or `follower`.
-    fn throttled_replicas(&self, side: &str) -> Option<Arc<ThrottledReplicas>> {
-        let mut items = self.list(&format!("{side}.replication.throttled.replicas"));
+    fn throttled_replicas(&self, replicas: Key<Vec<String>>, rate: Key<i64>) -> Option<Arc<ThrottledReplicas>> {
+        let mut items = self.get(replicas);
         // As in Apache Kafka, the list has no effect without a rate. The balancer's rate is only for its own moves.
-        if !items.is_empty() && !(Reader { layers: *self.layers }).is_set(&format!("{side}.replication.throttled.rate"))
-        {
+        if !items.is_empty() && !(Reader { layers: *self.layers }).is_set(rate) {
             items.clear();
         }
 
-        let moving = self.list(MOVING_PARTITIONS);
+        let moving = self.get(topic::OTTLA_BALANCER_MOVING_PARTITIONS);
         if items.is_empty() && moving.is_empty() {
             return None;
         }
@@ -236,76 +249,57 @@ impl TopicReader<'_> {
         Some(Arc::new(replicas.with_partitions(moving.iter().filter_map(|index| index.parse().ok()))))
     }
 
-    fn schema_rule(&self, [id_validation, strategy, payload_validation]: [&str; 3]) -> Option<SchemaRule> {
-        let validates_payload = self.boolean(payload_validation);
-        if !validates_payload && !self.boolean(id_validation) {
+    fn schema_rule(
+        &self,
+        checks_ids: Key<bool>,
+        strategy: Key<Option<String>>,
+        checks_payload: Key<bool>,
+    ) -> Option<SchemaRule> {
+        let validates_payload = self.get(checks_payload);
+        if !validates_payload && !self.get(checks_ids) {
             return None;
         }
-        let ConfigValue::Text(class) = self.value(strategy) else { unreachable!("the strategy is a string config") };
-        let strategy = SubjectNameStrategy::from_class_name(&class).expect("the validator accepts only class names");
-        Some(SchemaRule { strategy, validates_payload })
+
+        let strategy = self.get(strategy).and_then(|class| SubjectNameStrategy::from_class_name(&class));
+        Some(SchemaRule { strategy: strategy.expect("the validator accepts only class names"), validates_payload })
     }
 
-    fn value(&self, name: &str) -> ConfigValue {
-        let key = topic::find(name).expect("callers pass only names from the topic config table");
+    fn get<T: FromConfig>(&self, key: Key<T>) -> T {
         let own = Some((self.overrides, Source::DynamicTopic));
-        self.layers.effective(key, own).expect("every topic config has a valid default, as a unit test verifies").0
+        T::from_config(self.layers.effective(key.definition, own).map(|(value, _)| value))
     }
 
-    fn integer(&self, name: &str) -> i64 {
-        match self.value(name) {
-            ConfigValue::Integer(value) => value,
-            ConfigValue::Boolean(_) | ConfigValue::Double(_) | ConfigValue::List(_) | ConfigValue::Text(_) => 0,
-        }
-    }
-
-    fn unsigned(&self, name: &str) -> u32 {
-        u32::try_from(self.integer(name)).unwrap_or(0)
+    fn unsigned(&self, key: Key<i32>) -> u32 {
+        u32::try_from(self.get(key)).unwrap_or(0)
     }
 
     /// Returns `None` for `i64::MAX`, which means no limit.
-    fn bounded(&self, name: &str) -> Option<i64> {
-        let value = self.integer(name);
+    fn bounded(&self, key: Key<i64>) -> Option<i64> {
+        let value = self.get(key);
         (value != i64::MAX).then_some(value)
     }
 
-    fn boolean(&self, name: &str) -> bool {
-        self.value(name) == ConfigValue::Boolean(true)
-    }
-
-    fn list(&self, name: &str) -> Vec<String> {
-        match self.value(name) {
-            ConfigValue::List(items) => items,
-            ConfigValue::Boolean(_) | ConfigValue::Double(_) | ConfigValue::Integer(_) | ConfigValue::Text(_) => {
-                Vec::new()
-            }
-        }
-    }
-
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the ratio is in 0..=1")]
-    fn parts_per_million(&self, name: &str) -> u32 {
-        match self.value(name) {
-            ConfigValue::Double(ratio) => (ratio * 1e6) as u32,
-            ConfigValue::Boolean(_) | ConfigValue::Integer(_) | ConfigValue::List(_) | ConfigValue::Text(_) => 0,
-        }
+    fn parts_per_million(&self, key: Key<f64>) -> u32 {
+        (self.get(key) * 1e6) as u32
     }
 
     fn compression(&self) -> TargetCompression {
-        let level = |name| i32::try_from(self.integer(name)).ok();
-        let ConfigValue::Text(codec) = self.value("compression.type") else { return TargetCompression::Producer };
+        let level = |key: Key<i32>| Some(self.get(key));
+        let codec = self.get(topic::COMPRESSION_TYPE).unwrap_or_default();
         let (codec, level) = match codec.as_str() {
             "uncompressed" => (Compression::None, None),
-            "gzip" => (Compression::Gzip, level("compression.gzip.level").filter(|level| *level != -1)),
+            "gzip" => (Compression::Gzip, level(topic::COMPRESSION_GZIP_LEVEL).filter(|level| *level != -1)),
             "snappy" => (Compression::Snappy, None),
-            "lz4" => (Compression::Lz4, level("compression.lz4.level")),
-            "zstd" => (Compression::Zstd, level("compression.zstd.level")),
+            "lz4" => (Compression::Lz4, level(topic::COMPRESSION_LZ4_LEVEL)),
+            "zstd" => (Compression::Zstd, level(topic::COMPRESSION_ZSTD_LEVEL)),
             _ => return TargetCompression::Producer,
         };
         TargetCompression::Codec { codec, level }
     }
 
     fn timestamp_type(&self) -> TimestampType {
-        if self.value("message.timestamp.type") == ConfigValue::Text("LogAppendTime".to_owned()) {
+        if self.get(topic::MESSAGE_TIMESTAMP_TYPE).as_deref() == Some("LogAppendTime") {
             TimestampType::LogAppendTime
         } else {
             TimestampType::CreateTime
@@ -327,15 +321,16 @@ impl Layers<'_> {
         has_store: bool,
     ) -> Result<(), String> {
         let [topic, previous] = [overrides, previous].map(|overrides| TopicReader { layers: self, overrides });
-        let [min, max] = ["min.compaction.lag.ms", "max.compaction.lag.ms"].map(|name| topic.integer(name));
+        let min = topic.get(topic::MIN_COMPACTION_LAG_MS);
+        let max = topic.get(topic::MAX_COMPACTION_LAG_MS);
         if min > max {
             return Err(format!("min.compaction.lag.ms ({min}) must not exceed max.compaction.lag.ms ({max})"));
         }
 
-        let was_tiered = previous.boolean("remote.storage.enable");
-        if topic.boolean("remote.storage.enable") {
+        let was_tiered = previous.get(topic::REMOTE_STORAGE_ENABLE);
+        if topic.get(topic::REMOTE_STORAGE_ENABLE) {
             topic.check_tiering(has_store || was_tiered)
-        } else if was_tiered && !topic.boolean("remote.log.delete.on.disable") {
+        } else if was_tiered && !topic.get(topic::REMOTE_LOG_DELETE_ON_DISABLE) {
             Err("It is invalid to disable remote storage without deleting remote data. To keep the records and stop \
                 uploading, set remote.log.copy.disable=true. To delete them, also set \
                 remote.log.delete.on.disable=true."
@@ -357,7 +352,7 @@ impl Layers<'_> {
         let topic = TopicReader { layers: self, overrides };
         ElectionConfig {
             min_insync_replicas: self.min_insync_replicas(overrides),
-            unclean_leader_election_enable: topic.boolean("unclean.leader.election.enable"),
+            unclean_leader_election_enable: topic.get(topic::UNCLEAN_LEADER_ELECTION_ENABLE),
         }
     }
 }

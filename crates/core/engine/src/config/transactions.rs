@@ -1,5 +1,6 @@
 //! Transaction settings.
 
+use super::broker;
 use super::reader::Reader;
 
 /// The settings of the transaction coordinator, and of the verification of transactional writes.
@@ -28,18 +29,16 @@ pub struct TransactionsConfig {
 
 impl Reader<'_> {
     pub(super) fn transactions(&self) -> TransactionsConfig {
-        let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
         TransactionsConfig {
-            max_timeout_ms: int("transaction.max.timeout.ms"),
-            id_expiration_ms: self.integer("transactional.id.expiration.ms"),
-            is_verification_enabled: self.boolean("transaction.partition.verification.enable"),
-            concurrent_wait_ms: self.integer("add.partitions.to.txn.retry.backoff.max.ms"),
-            concurrent_retry_backoff_ms: self.integer("add.partitions.to.txn.retry.backoff.ms"),
-            topic_partitions: int("transaction.state.log.num.partitions"),
-            topic_replication_factor: i16::try_from(self.integer("transaction.state.log.replication.factor"))
-                .unwrap_or(i16::MAX),
-            topic_min_isr: self.unsigned("transaction.state.log.min.isr"),
-            topic_segment_bytes: self.unsigned("transaction.state.log.segment.bytes"),
+            max_timeout_ms: self.get(broker::TRANSACTION_MAX_TIMEOUT_MS),
+            id_expiration_ms: self.integer(broker::TRANSACTIONAL_ID_EXPIRATION_MS),
+            is_verification_enabled: self.get(broker::TRANSACTION_PARTITION_VERIFICATION_ENABLE),
+            concurrent_wait_ms: self.integer(broker::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MAX_MS),
+            concurrent_retry_backoff_ms: self.integer(broker::ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS),
+            topic_partitions: self.get(broker::TRANSACTION_STATE_LOG_NUM_PARTITIONS),
+            topic_replication_factor: self.get(broker::TRANSACTION_STATE_LOG_REPLICATION_FACTOR),
+            topic_min_isr: self.unsigned(broker::TRANSACTION_STATE_LOG_MIN_ISR),
+            topic_segment_bytes: self.unsigned(broker::TRANSACTION_STATE_LOG_SEGMENT_BYTES),
         }
     }
 }

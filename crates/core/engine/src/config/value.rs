@@ -28,6 +28,52 @@ pub enum ConfigValue {
     Text(String),
 }
 
+/// The value of a [`Key`](super::Key).
+pub(super) trait FromConfig {
+    /// `value` has been validated for the key. It is `None` if the config is neither set nor has a default.
+    fn from_config(value: Option<ConfigValue>) -> Self;
+}
+
+/// An integer without a value is -1.
+macro_rules! integers_from_config {
+    ($($integer:ty),+) => {$(
+        impl FromConfig for $integer {
+            fn from_config(value: Option<ConfigValue>) -> Self {
+                let Some(ConfigValue::Integer(value)) = value else { return -1 };
+                Self::try_from(value).expect("validation has checked the range of the type")
+            }
+        }
+    )+};
+}
+
+integers_from_config!(i16, i32, i64);
+
+impl FromConfig for bool {
+    fn from_config(value: Option<ConfigValue>) -> Self {
+        value == Some(ConfigValue::Boolean(true))
+    }
+}
+
+impl FromConfig for f64 {
+    fn from_config(value: Option<ConfigValue>) -> Self {
+        let Some(ConfigValue::Double(value)) = value else { unreachable!("every double has a default") };
+        value
+    }
+}
+
+impl FromConfig for Option<String> {
+    fn from_config(value: Option<ConfigValue>) -> Self {
+        let Some(ConfigValue::Text(text)) = value else { return None };
+        (!text.is_empty()).then_some(text)
+    }
+}
+
+impl FromConfig for Vec<String> {
+    fn from_config(value: Option<ConfigValue>) -> Self {
+        if let Some(ConfigValue::List(items)) = value { items } else { Self::new() }
+    }
+}
+
 /// Parses values by the definition of their config.
 pub trait Validate {
     /// Parses and validates `text` as a value of this config.

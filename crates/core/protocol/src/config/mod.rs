@@ -12,6 +12,7 @@ mod owner;
 pub mod prefix;
 mod scope;
 pub mod topic;
+mod typed;
 
 pub use client_metrics::CLIENT_METRICS;
 pub use cost::{Cost, Risk, Trigger};
@@ -19,3 +20,4 @@ pub use group::GROUP;
 pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 pub use owner::Owner;
 pub use scope::Scope;
+pub use typed::Key;

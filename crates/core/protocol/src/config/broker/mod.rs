@@ -18,12 +18,25 @@ mod streams_groups;
 mod tiered;
 mod transactions;
 
+pub use self::balancer::*;
+pub use self::controller::*;
+pub use self::general::*;
+pub use self::groups::*;
+pub use self::log::*;
+pub use self::memory::*;
+pub use self::metrics::*;
+pub use self::network::*;
+pub use self::ottla::*;
+pub use self::replication::*;
+pub use self::security::*;
+pub use self::share_groups::*;
+pub use self::streams_groups::*;
+pub use self::tiered::*;
+pub use self::transactions::*;
 use super::{ConfigKey, ConfigType, Status, UpdateMode, Validator};
 
 /// Binds to localhost, so that a node accepts only local connections by default.
 pub const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";
-
-type Row = ConfigKey;
 
 const fn key(
     name: &'static str,
@@ -33,26 +46,26 @@ const fn key(
     update: UpdateMode,
     status: Status,
     doc: &'static str,
-) -> Row {
+) -> ConfigKey {
     ConfigKey { name, kind, default, validator, update, status, doc: ConfigKey::doc(doc), synonyms: &[] }
 }
 
 const TABLES: &[&[ConfigKey]] = &[
-    general::KEYS,
-    network::KEYS,
-    log::KEYS,
-    replication::KEYS,
-    controller::KEYS,
-    groups::KEYS,
-    share_groups::KEYS,
-    streams_groups::KEYS,
-    transactions::KEYS,
-    tiered::KEYS,
-    metrics::KEYS,
-    security::KEYS,
-    ottla::KEYS,
-    memory::KEYS,
-    balancer::KEYS,
+    GENERAL,
+    NETWORK,
+    LOG,
+    REPLICATION,
+    CONTROLLER,
+    GROUPS,
+    SHARE_GROUPS,
+    STREAMS_GROUPS,
+    TRANSACTIONS,
+    TIERED,
+    METRICS,
+    SECURITY,
+    OTTLA,
+    MEMORY,
+    BALANCER,
 ];
 
 /// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,
@@ -116,7 +129,7 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
 /// Returns whether only the active controller applies this property, so that it has one dynamic value per cluster.
 #[must_use]
 pub fn is_balancer_property(name: &str) -> bool {
-    balancer::KEYS.iter().any(|key| key.name == name)
+    BALANCER.iter().any(|key| key.name == name)
 }
 
 /// Returns whether `name` is a Kafka property that does not apply to Ottla.
