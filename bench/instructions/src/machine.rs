@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_common::log::DiskJob;
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::Response;
 use ottla_engine::event::NoopObserver;
@@ -11,7 +12,6 @@ use ottla_engine::input::RequestId;
 use ottla_engine::peer::Call;
 use ottla_engine::{Effect, Effects, Input, Node, NodeSetup, Now};
 use ottla_protocol::ids::{NodeId, Uuid};
-use ottla_protocol::log::DiskJob;
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{LogQueue, LogQueues, Queued};
 use ottla_runtime::validation::{PendingChecks, Tier};

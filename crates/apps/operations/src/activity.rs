@@ -5,9 +5,9 @@ use std::ops::Deref;
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_common::extension::report::{ClientsRequest, EventsRequest};
 use ottla_health::own::{SAMPLE_PREFIX, client_purpose};
 use ottla_health::{Kind, Problem, Severity, Subject, attribute_to_hold, group_by_cause, rules};
-use ottla_protocol::extension::report::{ClientsRequest, EventsRequest};
 pub use ottla_timeline::{Category, Id, Incident, Level, Query as EventQuery, Timeline, TimelineEvent};
 pub use ottla_usage::Query as ClientQuery;
 use ottla_usage::{Report, merge, shorten};

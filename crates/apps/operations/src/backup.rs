@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, Result};
-pub use ottla_protocol::extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
-use ottla_protocol::extension::report::BackupStatusRequest;
+pub use ottla_common::extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
+use ottla_common::extension::report::BackupStatusRequest;
 
 use crate::diagnostics;
 

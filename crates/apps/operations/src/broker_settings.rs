@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, NodeId};
-use ottla_protocol::config::broker;
+use ottla_common::config::broker;
 
 use crate::Listing;
 

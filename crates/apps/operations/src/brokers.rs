@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
+pub use ottla_common::extension::status::BrokerCondition;
 use ottla_health::snapshot;
-pub use ottla_protocol::extension::status::BrokerCondition;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode};
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
+use ottla_common::config::topic::hold::HOLD_GROUPS;
 
 use crate::DETAIL_TIMEOUT;
 use crate::failure::{Failure, Rejection};

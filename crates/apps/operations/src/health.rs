@@ -3,9 +3,9 @@
 use futures_util::future::{join, join_all, join4};
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
+use ottla_common::extension::problem::NodeProblem;
 use ottla_health::snapshot::{Broker, Healing, Liveness, OutpacedMove, Quorum, Snapshot};
 use ottla_health::{Kind, Outage, Problem, rules};
-use ottla_protocol::extension::problem::NodeProblem;
 
 use crate::brokers::{self, BrokerCondition, BrokerSummary};
 use crate::healing::Recommendation;

@@ -5,10 +5,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::extension::report::ProblemsRequest;
 use ottla_health::Outage;
 use ottla_health::snapshot::{Broker, Liveness, Partition, Quorum, Snapshot, Voter};
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::report::ProblemsRequest;
 use tokio::time::timeout;
 
 use crate::diagnostics;

@@ -8,8 +8,8 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_common::balancer::DECOMMISSIONING_BROKERS;
 use ottla_planner::RemovalRisk;
-use ottla_protocol::balancer::DECOMMISSIONING_BROKERS;
 use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::future::join4;
 use ottla_client::admin::{ConfigEntry, ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, Offset, Result, Timestamp};
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
-use ottla_protocol::log::{Forecast, WaitsFor};
+use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_common::log::{Forecast, WaitsFor};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -272,7 +272,7 @@ fn duration(ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::log::{Deletion, TimeLimit};
+    use ottla_common::log::{Deletion, TimeLimit};
 
     use super::*;
 

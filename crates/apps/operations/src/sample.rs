@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ottla_client::admin::NewTopic;
 use ottla_client::{ConsumerBuilder, ProducerBuilder, Record, Result};
-use ottla_protocol::random::split_mix;
+use ottla_common::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::time::MissedTickBehavior;

@@ -6,13 +6,13 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_common::extension::forecast::ForecastRequest;
+use ottla_common::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
+use ottla_common::log::Forecast;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
-use ottla_protocol::extension::forecast::ForecastRequest;
-use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
-use ottla_protocol::log::Forecast;
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};

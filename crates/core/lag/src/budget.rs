@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::log::Forecast;
+use ottla_common::log::Forecast;
 
 use crate::group::GroupLag;
 

@@ -3,9 +3,9 @@
 use alloc::sync::Arc;
 
 use ottla_client_core::{MemberDescription, TopicPartition};
-use ottla_protocol::extension::problem::StuckProblem;
+use ottla_common::extension::problem::StuckProblem;
+use ottla_common::log::{Forecast, WaitsFor};
 use ottla_protocol::ids::{Offset, PartitionName, ProducerId, Timestamp, TopicId};
-use ottla_protocol::log::{Forecast, WaitsFor};
 
 use crate::commits::{Advance, Trend};
 use crate::share::{Delivery, ShareLag};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_protocol::config::topic::restore::RESTORE_ID;
-use ottla_protocol::config::{Owner, Scope};
-use ottla_protocol::extension::mirror::MirrorId;
+use ottla_common::config::topic::restore::RESTORE_ID;
+use ottla_common::config::{Owner, Scope};
+use ottla_common::extension::mirror::MirrorId;
 
 use crate::client::{Client, NewTopic, only};
 use crate::error::Result;

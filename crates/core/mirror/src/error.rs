@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use ottla_common::extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::mirror::MirrorId;
 use ottla_text::shell::Command;
 
 /// The result of a command or a request.

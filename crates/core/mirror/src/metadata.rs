@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, TopicId};
-use ottla_protocol::log::LogId;
 
 /// Configs by name.
 pub(crate) type Configs = BTreeMap<String, String>;

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client_core::{Target, TopicPartition};
+use ottla_common::config::topic::restore::RESTORE_ID;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::config::topic::restore::RESTORE_ID;
 use ottla_protocol::ids::Offset;
 use ottla_text::{abbreviate, plural};
 

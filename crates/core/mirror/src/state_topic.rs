@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_common::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use ottla_common::extension::hidden::Chunk;
+use ottla_common::extension::mirror::MirrorId;
+use ottla_common::versioned::{self, Unreadable, Versioned};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
-use ottla_protocol::extension::hidden::Chunk;
-use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchBuilder, Compression, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
-use ottla_protocol::versioned::{self, Unreadable, Versioned};
 
 use crate::client::{Client, FetchLimits, only};
 use crate::configs::new_topic;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport};
+use ottla_common::extension::mirror::{MAX_SILENCE_MS, MirrorReport};
 use ottla_protocol::ids::{Timestamp, TopicId};
 use serde::Serialize;
 

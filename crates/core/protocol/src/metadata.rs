@@ -53,7 +53,8 @@ impl MetadataRecord {
 }
 
 /// Starts a record of this type and version.
-pub(crate) fn write_frame(kind: i16, version: i16) -> Writer {
+#[must_use]
+pub fn write_frame(kind: i16, version: i16) -> Writer {
     let mut w = Writer::new();
     for field in [FRAME_VERSION, kind.unsigned_abs().into(), version.unsigned_abs().into()] {
         w.unsigned_varint(field);
@@ -62,7 +63,10 @@ pub(crate) fn write_frame(kind: i16, version: i16) -> Writer {
 }
 
 /// Reads a record's type and version.
-pub(crate) fn read_frame(r: &mut Reader) -> Result<(u32, i16), MetadataRecordError> {
+///
+/// # Errors
+/// The frame is truncated, or has an unknown version.
+pub fn read_frame(r: &mut Reader) -> Result<(u32, i16), MetadataRecordError> {
     match r.unsigned_varint()? {
         FRAME_VERSION => Ok((r.unsigned_varint()?, i16::try_from(r.unsigned_varint()?).unwrap_or(i16::MAX))),
         frame => Err(MetadataRecordError::Frame(frame)),

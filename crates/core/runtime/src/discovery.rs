@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_common::balancer::AUTO_REPLICATION;
 use ottla_engine::config::cluster_defaults::{self, Description};
 use ottla_engine::metadata::{METADATA_TOPIC, ResourceType};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::AUTO_REPLICATION;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use ottla_protocol::messages::{

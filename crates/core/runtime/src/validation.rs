@@ -12,11 +12,11 @@
 //! Schema ids are validated along with the batch. Validation that needs parsed schemas has its own pool, so it cannot
 //! delay other topics. If a schema is unknown, the registry catches up once and the batch is checked again.
 
+use ottla_common::log::Ticket;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, CheckRules};
 use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{
     BatchView, CheckedBatch, CheckedRecords, DecompressError, PrecheckedBatch, RecordIter, SchemaRules,

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_protocol::extension::event::{Id, Level, Record, RecordKey, Trigger};
+use ottla_common::extension::event::{Id, Level, Record, RecordKey, Trigger};
 
 use crate::index::{Index, SKEW_MS};
 use crate::planned::{begins_maintenance, ends_maintenance};

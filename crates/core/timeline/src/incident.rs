@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use ottla_protocol::extension::event::{Category, Id, Level, Record, Requester};
+use ottla_common::extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_protocol::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
-use ottla_protocol::extension::access::ACCESS_HOLD;
-use ottla_protocol::extension::event::{Id, Record};
+use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
+use ottla_common::extension::access::ACCESS_HOLD;
+use ottla_common::extension::event::{Id, Record};
 
 /// The requests for the mechanisms of one password follow each other within this time.
 const PASSWORD_MS: i64 = 10_000;

@@ -1,6 +1,6 @@
 //! Describes events in words. As in the explorer, each sentence also reads correctly after "because".
 
-use ottla_protocol::extension::event::{Id, Record, Requester, Trigger};
+use ottla_common::extension::event::{Id, Record, Requester, Trigger};
 use serde_json::Value;
 
 use crate::planned::{Work, users_of_passwords};

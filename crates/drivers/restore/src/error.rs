@@ -1,6 +1,6 @@
 //! The errors of a restore.
 
-use ottla_protocol::log::StorageError;
+use ottla_common::log::StorageError;
 use ottla_storage::StartError;
 use ottla_storage::remote::SelectError;
 

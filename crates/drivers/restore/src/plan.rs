@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_common::log::LogId;
+use ottla_common::remote::Laggard;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::metadata::{ConfigResource, Topic};
 use ottla_engine::restore::Source;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::LogId;
-use ottla_protocol::remote::Laggard;
 use ottla_storage::remote::{At, Backup, PartitionPlan, RestorePoint};
 
 use crate::CONCURRENT_PARTITIONS;

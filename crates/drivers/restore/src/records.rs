@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
+use ottla_common::log::{LogId, StorageError, StorageErrorKind};
+use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState, metadata_partition};
 use ottla_engine::metadata::Image;
 use ottla_engine::restore::{SNAPSHOT, ShareGroups, Source};
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp};
-use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, batches};
-use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState, metadata_partition};
 use ottla_registry::IssuedSchemaIds;
 use ottla_storage::remote::{Backup, PartitionPlan, RestorePoint};
 

@@ -1,6 +1,6 @@
 //! Lists, chooses and deletes the backups in a store.
 
-use ottla_protocol::log::StorageErrorKind;
+use ottla_common::log::StorageErrorKind;
 use ottla_storage::remote::{At, Backup, RestorePoint, SelectError};
 
 use crate::error::{RestoreError, refuse};

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, crc32c, parse_header};
 
 use crate::disk::SECTOR_BYTES;

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Args;
 use futures_util::future::join;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_common::config::Cost;
+use ottla_common::extension::access::ACCESS_HOLD;
 use ottla_operations::changes::ConfigEdit;
 use ottla_operations::configs::{ConfigChange, find_entry};
 use ottla_operations::impact::Impact;
 use ottla_operations::plan::Approved;
 use ottla_operations::responsive::missing_controller;
 use ottla_operations::shell::Command;
-use ottla_protocol::config::Cost;
-use ottla_protocol::extension::access::ACCESS_HOLD;
 use serde::Serialize;
 
 use super::{ResourceArgs, describe, parse_setting, readable};

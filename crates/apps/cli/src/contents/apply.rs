@@ -8,10 +8,10 @@ use ottla_access::Principal;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramMechanism;
 use ottla_client::Producer;
+use ottla_common::config::topic::hold::HOLD_GROUPS;
 use ottla_operations::access::{AdminFiles, Caller};
 use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
 use ottla_operations::hold;
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 
 use crate::confirm::Confirm;
 use crate::connection::{ClientKind, connector};

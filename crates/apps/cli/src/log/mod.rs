@@ -7,7 +7,7 @@ use std::io;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use ottla_protocol::log::StorageError;
+use ottla_common::log::StorageError;
 use ottla_storage::RealDisk;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
+use ottla_common::config::topic::hold::HOLD_GROUPS;
 use ottla_operations::changes::{PartitionAddition, TopicCreation, TopicDeletion};
 use ottla_operations::hold;
 use ottla_operations::impact::Impact;
@@ -12,7 +13,6 @@ use ottla_operations::plan::Approved;
 use ottla_operations::restores::{HIDDEN_TOPIC_HINT, restore_id};
 use ottla_operations::topics::{self, TopicDetails};
 use ottla_operations::undo::{Undo, undo_command};
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
 use serde_json::json;
 
 use crate::config::{parse_setting, readable};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_common::config::Cost;
 use ottla_operations::changes::ConfigEdit;
 use ottla_operations::configs::{self, ConfigChange, inherited_value, read_entries, scope};
 use ottla_operations::impact::Impact;
 use ottla_operations::plan::Approved;
-use ottla_protocol::config::Cost;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_common::health::MinInsyncReplicas;
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
 use ottla_engine::metadata::{
     Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic,
 };
 use ottla_protocol::group::coordinator_partition;
-use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_server::http::NodeView;
 

@@ -1,8 +1,8 @@
 //! Decodes the records of appended batches.
 
 use bytes::Bytes;
+use ottla_common::log::PendingBatch;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::PendingBatch;
 use ottla_protocol::records::{Record, RecordIter, batches};
 
 const INTACT: &str = "the explorer's disks never corrupt batches";

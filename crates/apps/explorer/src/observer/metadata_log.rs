@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use ottla_common::log::PendingBatch;
 use ottla_engine::metadata::Image;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::PendingBatch;
 use ottla_protocol::messages::MetadataRecord;
 
 use super::batches::records_of;

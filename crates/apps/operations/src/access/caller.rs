@@ -9,8 +9,8 @@ use ottla_client::access::acl::{Acl, Acls, Action, Authorizer, CLUSTER_NAME, Ope
 use ottla_client::admin::{BrokerDescription, ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, Result};
 use ottla_client_core::Target;
-use ottla_protocol::extension::access::CallerIdentity;
-use ottla_protocol::extension::report::{CallerRequest, Report as _};
+use ottla_common::extension::access::CallerIdentity;
+use ottla_common::extension::report::{CallerRequest, Report as _};
 use ottla_protocol::messages::DescribeClusterRequest;
 use tokio::time::timeout;
 

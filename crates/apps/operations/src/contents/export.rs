@@ -3,9 +3,9 @@
 use ottla_client::access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Target};
-use ottla_protocol::balancer::AUTO_REPLICATION;
-use ottla_protocol::config::Owner;
-use ottla_protocol::health::SAFE_REPLICAS;
+use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_common::config::Owner;
+use ottla_common::health::SAFE_REPLICAS;
 use ottla_protocol::messages::ListConfigResourcesRequest;
 use ottla_text::escape::printable_json;
 

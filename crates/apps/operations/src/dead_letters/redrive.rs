@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
-use ottla_protocol::extension::share::progress_group;
+use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_common::extension::share::progress_group;
 
 use super::letter::{DeadLetter, Writer};
 use super::read::{DeadLetters, describe_topic, progress_error, read_progress};

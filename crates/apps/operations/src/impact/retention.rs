@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
-use ottla_protocol::config::topic::hold::HOLD_GROUPS;
+use ottla_common::config::topic::hold::HOLD_GROUPS;
 
 use crate::configs::{ConfigChange, parse_limit};
 use crate::now_ms;

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use ottla_cli::format_time;
 use ottla_client::Admin;
+use ottla_common::remote::Completeness;
 use ottla_operations::backup::{DeletedTopicState, backup_status};
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::remote::Completeness;
 use ottla_restore::{At, Backup, Deletion, RestoreError, RestorePoint};
 
 use super::replace::{name_taken, topic_id};

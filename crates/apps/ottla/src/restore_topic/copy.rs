@@ -7,8 +7,8 @@ use anyhow::{Context as _, ensure};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_cli::Progress;
 use ottla_client::{ErrorCode, Offset, PartitionId};
+use ottla_common::extension::hidden::Chunk;
 use ottla_operations::text::plural;
-use ottla_protocol::extension::hidden::Chunk;
 use ottla_restore::PartitionPlan;
 use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
 

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, bail};
+use ottla_common::coverage::Mark;
 use ottla_operations::shell::Command;
-use ottla_protocol::coverage::Mark;
 use ottla_sim::history::{Exemptions, Tally};
 use ottla_sim::{Disaster, Feature, Features, Mirroring, Plan, Report, Simulation};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ottla_protocol::config::{ConfigKey, ConfigType, Cost, GROUP, Owner, UpdateMode, Validator, broker, topic};
+use ottla_common::config::{ConfigKey, ConfigType, Cost, GROUP, Owner, UpdateMode, Validator, broker, topic};
 use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 

@@ -8,10 +8,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::{
+use ottla_common::log::{
     DiskJob, DiskReport, LogDirUsage, LogId, StorageError, StorageErrorKind, Ticket, is_group_topic,
 };
+use ottla_protocol::ids::Uuid;
 
 use crate::config::{NodeConfig, cordoned};
 use crate::context::{Context, Timer};

@@ -22,9 +22,9 @@ use alloc::vec;
 use core::ops::Range;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, DiskReport, LogId, LogState, ReadSlice, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState, ReadSlice, StorageError, StorageErrorKind};
 use ottla_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };

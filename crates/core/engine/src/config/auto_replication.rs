@@ -1,6 +1,6 @@
 //! The defaults that follow the size of the cluster (ADR 0045).
 
-use ottla_protocol::health::MinInsyncReplicas;
+use ottla_common::health::MinInsyncReplicas;
 
 use super::broker;
 use super::layers::{ConfigMap, Layers, Source};

@@ -1,6 +1,6 @@
 //! The node's memory limit, and the limits that derive from it (ADR 0033).
 
-use ottla_protocol::memory::{MEMORY_MAX_BYTES, PoolLimits, STATE_MAX_BYTES};
+use ottla_common::memory::{MEMORY_MAX_BYTES, PoolLimits, STATE_MAX_BYTES};
 use ottla_protocol::records::MAX_DECOMPRESSED_BYTES;
 
 use super::Key;

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use ottla_protocol::remote::BackupRequests;
+use ottla_common::remote::BackupRequests;
 
 use super::broker;
 use super::error::ConfigError;

@@ -7,7 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use core::ops::RangeInclusive;
 
-use ottla_protocol::config::prefix::{CREATION_RATE, MAX_CONNECTIONS};
+use ottla_common::config::prefix::{CREATION_RATE, MAX_CONNECTIONS};
 
 use super::node::NodeConfig;
 

@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-pub use ottla_protocol::config::topic::*;
+pub use ottla_common::config::topic::*;
 
 use super::{ConfigKey, Validate as _};
 

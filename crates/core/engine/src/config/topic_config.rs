@@ -5,10 +5,10 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::balancer::AUTO_REPLICATION;
-use ottla_protocol::config::topic::hold::Hold;
-use ottla_protocol::health::MinInsyncReplicas;
-use ottla_protocol::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
+use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_common::config::topic::hold::Hold;
+use ottla_common::health::MinInsyncReplicas;
+use ottla_common::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
 };

@@ -8,9 +8,9 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_access::acl::GrantCache;
+use ottla_common::log::Ticket;
+use ottla_common::memory::{StateKind, Usage};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::Ticket;
-use ottla_protocol::memory::{StateKind, Usage};
 use ottla_protocol::messages::ResponseBody;
 
 use crate::api::authorization::Access;

@@ -19,9 +19,9 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_common::extension::loss::Loss;
+use ottla_common::extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::Loss;
-use ottla_protocol::extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::AlterPartitionRequest;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData as Proposal};

@@ -5,9 +5,9 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_common::balancer::MAINTENANCE_BROKERS;
+use ottla_common::extension::access::ACCESS_HOLD;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::balancer::MAINTENANCE_BROKERS;
-use ottla_protocol::extension::access::ACCESS_HOLD;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;

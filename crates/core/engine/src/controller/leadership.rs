@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::FlushScope;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
-use ottla_protocol::log::FlushScope;
 use ottla_protocol::messages::PartitionChangeRecord;
 
 use super::Controller;

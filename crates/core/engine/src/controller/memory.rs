@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::memory::{StateKind, Usage};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::memory::{StateKind, Usage};
 use ottla_protocol::messages::MetadataRecord;
 
 use super::Controller;

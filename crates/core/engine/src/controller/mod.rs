@@ -51,9 +51,9 @@ use alloc::vec::Vec;
 
 use ottla_access::quota::Throttler;
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::memory::MemoryPool;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::memory::MemoryPool;
 use ottla_protocol::messages::voters_record::Voter;
 use ottla_protocol::messages::{ConfigRecord, MetadataRecord};
 

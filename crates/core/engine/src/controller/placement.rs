@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::extension::loss::Losses;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::Losses;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 
 use super::Controller;

@@ -10,9 +10,9 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
+use ottla_common::health::MinInsyncReplicas;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
-use ottla_protocol::health::MinInsyncReplicas;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::messages::alter_partition_reassignments_request::{

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::StorageError;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 
 use super::leadership::Departure;

@@ -4,10 +4,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::loss::KnownLoss;
-use ottla_protocol::extension::positions::{HeldTopic, Position, Positions};
+use ottla_common::extension::loss::KnownLoss;
+use ottla_common::extension::positions::{HeldTopic, Position, Positions};
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{Offset, TopicId};
-use ottla_protocol::log::LogId;
 
 use crate::metadata::Image;
 

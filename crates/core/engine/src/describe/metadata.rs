@@ -3,8 +3,8 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_protocol::messages::metadata_response::{

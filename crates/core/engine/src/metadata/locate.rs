@@ -2,10 +2,10 @@
 
 use alloc::sync::Arc;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::ids::{PartitionId, TopicId};
-use ottla_protocol::log::LogId;
 
 use super::{Image, Topic, Viewer};
 

@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::String;
 
 use ottla_collections::OrdSet;
+pub use ottla_common::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use ottla_protocol::ErrorCode;
-pub use ottla_protocol::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::primitives::api_error::ApiError;
 

@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{PartitionId, Uuid};
-use ottla_protocol::log::LogId;
 
 /// Identifies a share-partition: a topic partition as one share group consumes it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,7 +1,7 @@
 //! Hides a topic from clients while it is being restored (ADR 0028) or mirrored (ADR 0042).
 
-use ottla_protocol::extension::hidden::RESTORE_ID_PREFIX;
-use ottla_protocol::extension::mirror::MirrorId;
+use ottla_common::extension::hidden::RESTORE_ID_PREFIX;
+use ottla_common::extension::mirror::MirrorId;
 
 use super::Image;
 use crate::interface::input::Request;

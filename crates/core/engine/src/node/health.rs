@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_protocol::extension::mirror::MirrorId;
-use ottla_protocol::extension::problem::NodeProblem;
+use ottla_common::extension::mirror::MirrorId;
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::LogId;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ids::{Offset, PartitionId};
-use ottla_protocol::log::LogId;
-use ottla_protocol::memory::StateKind;
 
 use super::Node;
 use crate::budget::{PartitionFootprint, config_bytes};

@@ -42,10 +42,10 @@ use alloc::vec::Vec;
 
 use ottla_access::Principal;
 use ottla_access::acl::GrantCache;
-use ottla_protocol::activity::Fetching;
+use ottla_common::activity::Fetching;
+use ottla_common::log::LogId;
+use ottla_common::memory::MemoryPool;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
-use ottla_protocol::log::LogId;
-use ottla_protocol::memory::MemoryPool;
 
 use crate::broker::Broker;
 use crate::budget::Budgets;

@@ -4,8 +4,8 @@ use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_common::memory::PoolLimits;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::memory::PoolLimits;
 use ottla_protocol::messages::ResponseBody;
 
 use super::{Io, Node, RunState, envelope};

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
-use ottla_protocol::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 use ottla_protocol::records::{BatchError, batches};
 
 use super::Replica;

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::{ForecastQuery, RemoteExtent, WaitsFor};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{ForecastQuery, RemoteExtent, WaitsFor};
 
 use super::Replica;
 use crate::primitives::time::Now;

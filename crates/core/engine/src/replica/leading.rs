@@ -2,11 +2,11 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::extension::loss::Loss;
+use ottla_common::health::Replication;
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::Loss;
-use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
-use ottla_protocol::log::LogId;
 
 use super::Replica;
 use super::progress::Advance;

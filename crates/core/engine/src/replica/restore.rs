@@ -5,10 +5,10 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
+use ottla_common::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::records::CopiedBatch;
 
 use super::Replica;

@@ -13,15 +13,15 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::balancer::AUTO_REPLICATION;
-use ottla_protocol::extension::mirror::MirrorId;
+use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_common::extension::mirror::MirrorId;
+use ottla_common::log::{DeletedTopic, LogId};
+use ottla_common::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{DeletedTopic, LogId};
 use ottla_protocol::messages::{
     ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord,
     TopicRecord,
 };
-use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 use ottla_protocol::wire::UnknownTags;
 
 pub use self::issued::IssuedIds;

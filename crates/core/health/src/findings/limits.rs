@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::extension::problem::BudgetProblem;
+use ottla_common::extension::problem::BudgetProblem;
+use ottla_common::memory::{SEGMENT_MAX_BYTES, STATE_MAX_BYTES};
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::memory::{SEGMENT_MAX_BYTES, STATE_MAX_BYTES};
 use ottla_text::shell::Command;
 
 use crate::finding::Finding;

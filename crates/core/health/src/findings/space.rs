@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use ottla_common::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
 use ottla_planner::Disk;
-use ottla_protocol::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
 use ottla_text::shell::Command;
 use ottla_text::{format_bytes, format_duration};
 

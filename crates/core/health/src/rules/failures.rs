@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
 use ottla_usage::{Client, ClientError, FailedLogin, Subscription, is_rejection, is_tool};

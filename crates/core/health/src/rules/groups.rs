@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_common::activity::STALL_THRESHOLD_MS;
+use ottla_common::extension::problem::{NodeProblem, StuckProblem};
 use ottla_lag::{Group, GroupLag, PartitionLag, TransactionStatus, Verdict};
-use ottla_protocol::activity::STALL_THRESHOLD_MS;
-use ottla_protocol::extension::problem::{NodeProblem, StuckProblem};
 
 use super::retention::{Unobserved, of_retention};
 use crate::findings::groups::{

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use ottla_common::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
-use ottla_protocol::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::holds::{HeldRecords, HoldStage};

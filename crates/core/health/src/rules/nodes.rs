@@ -1,9 +1,9 @@
 //! The rules for brokers, their log directories, the quorum and pending operations.
 
+use ottla_common::extension::problem::{NodeProblem, Stall, StallKind};
+use ottla_common::extension::status::BrokerCondition;
+use ottla_common::health::SAFE_REPLICAS;
 use ottla_planner::Disk;
-use ottla_protocol::extension::problem::{NodeProblem, Stall, StallKind};
-use ottla_protocol::extension::status::BrokerCondition;
-use ottla_protocol::health::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use super::quorum::quorum_recovery;

@@ -1,7 +1,7 @@
 //! The rule for a quorum that has no leader.
 
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::quorum::MemberStatus;
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::extension::quorum::MemberStatus;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::quorum::QuorumRecovery;

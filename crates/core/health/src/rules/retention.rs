@@ -6,9 +6,9 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use ottla_common::activity::STALL_THRESHOLD_MS;
+use ottla_common::log::{Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_lag::{Advance, Group, GroupLag, PartitionLag, Trend, Verdict};
-use ottla_protocol::activity::STALL_THRESHOLD_MS;
-use ottla_protocol::log::{Forecast, SizeLimit, TimeLimit, WaitsFor};
 
 use crate::findings::groups::{Behind, UnreadDeletions};
 use crate::findings::retention::{Deadline, ExpiringRecords};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use ottla_client_core::TopicPartition;
-use ottla_protocol::extension::loss::{Loss, LossCause};
-use ottla_protocol::extension::problem::{
+use ottla_common::extension::loss::{Loss, LossCause};
+use ottla_common::extension::problem::{
     Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
-use ottla_protocol::extension::quorum::MemberStatus;
+use ottla_common::extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, Timestamp};
 
 use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ottla_client_core::{MemberDescription, TopicPartition};
+use ottla_common::extension::rebalance::{PollTimeout, Rebalance};
 use ottla_lag::{Advance, Group, GroupLag, PartitionLag, Verdict};
-use ottla_protocol::extension::rebalance::{PollTimeout, Rebalance};
 use ottla_protocol::ids::Offset;
 
 use crate::rules::{of_group, of_rebalances};

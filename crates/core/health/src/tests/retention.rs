@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_common::log::{Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_lag::{Advance, Group, GroupLag, LogBounds, PartitionLag, Trend, Verdict};
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
 
 use crate::Severity::{Degraded, Notice, Warning};
 use crate::rules::{Unobserved, needs_observation, of_group, of_retention};

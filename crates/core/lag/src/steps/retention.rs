@@ -5,9 +5,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
-use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS, Position};
+use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS, Position};
+use ottla_common::log::Forecast;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::Forecast;
 use ottla_protocol::messages::ResponseBody;
 
 use crate::group::{Group, GroupLag};

@@ -6,16 +6,16 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_client_core::{GroupType, MemberDescription};
+use ottla_common::activity::Fetching;
+use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS};
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::extension::rebalance::Restarts;
+use ottla_common::extension::report::{ProblemsRequest, Report as _, SharePartitionsRequest};
+use ottla_common::extension::share::SharePartitionReport;
+use ottla_common::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
+use ottla_common::log::{Deletion, Forecast, TimeLimit, WaitsFor};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::Fetching;
-use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS};
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::rebalance::Restarts;
-use ottla_protocol::extension::report::{ProblemsRequest, Report as _, SharePartitionsRequest};
-use ottla_protocol::extension::share::SharePartitionReport;
-use ottla_protocol::extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
-use ottla_protocol::log::{Deletion, Forecast, TimeLimit, WaitsFor};
 use ottla_protocol::messages::*;
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 

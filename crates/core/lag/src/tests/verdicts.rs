@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::activity::Fetching;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::Fetching;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::messages::ApiKey;
 

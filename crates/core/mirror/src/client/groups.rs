@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 use ottla_client_core::requests::{self, LAST_OFFSETS_VERSION_WITH_NAMES, flatten, nest};
 use ottla_client_core::{Target, TopicPartition, VersionedRequest};
-use ottla_protocol::extension::hidden::commit_request;
+use ottla_common::extension::hidden::commit_request;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,

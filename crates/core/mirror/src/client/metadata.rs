@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_client_core::{Target, TopicPartition};
+use ottla_common::extension::report::{ProblemsRequest, Report as _};
+use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::report::{ProblemsRequest, Report as _};
-use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId};
 use ottla_protocol::messages::MetadataRequest;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;

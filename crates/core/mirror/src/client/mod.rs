@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use futures_util::future::{Either, join_all, select};
 use ottla_client_core::{Request, Target, TopicPartition, VersionedRequest};
+use ottla_common::extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::mirror::MirrorId;
 use ottla_protocol::ids::NodeId;
 
 pub(crate) use self::groups::{Commits, ListedGroup};

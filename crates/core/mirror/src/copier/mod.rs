@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
-use ottla_protocol::extension::hidden::Chunk;
+use ottla_common::extension::hidden::Chunk;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 
 use self::obstacles::{Obstacles, Task};

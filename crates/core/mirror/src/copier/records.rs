@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client_core::TopicPartition;
+use ottla_common::extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::hidden::Chunk;
 use ottla_protocol::ids::{Offset, Timestamp};
 
 use super::obstacles::Task;

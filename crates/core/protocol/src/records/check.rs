@@ -15,7 +15,7 @@
 //!     error lists the offending records, per KIP-467.
 //! 12. The stored size is within `max.message.bytes` (MESSAGE_TOO_LARGE) and `segment.bytes` (RECORD_LIST_TOO_LARGE).
 //!
-//! Producer epochs and sequences are checked afterwards, by [`crate::log::ProducerTable::check`].
+//! Producer epochs and sequences are checked afterwards, against the partition's producer table.
 //!
 //! If the offset deltas are not 0, 1, 2, ..., the records are renumbered and the batch is rebuilt. Kafka 4.4 behaves
 //! differently. If such a batch is uncompressed, Kafka stores it unchanged and consumers see wrong offsets. If it is

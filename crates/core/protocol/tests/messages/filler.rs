@@ -7,7 +7,7 @@ pub(crate) struct Rng(pub(crate) u64);
 
 impl Rng {
     pub(crate) fn next(&mut self) -> u64 {
-        ottla_protocol::random::split_mix(&mut self.0)
+        ottla_common::random::split_mix(&mut self.0)
     }
 
     pub(crate) fn below(&mut self, bound: u64) -> u64 {

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use bytes::Bytes;
+use ottla_common::log::ProducerTable;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::ProducerTable;
 use ottla_protocol::records::{
     BatchView, Compression, ControlType, EndTxn, RecordIter, TargetCompression, TimestampType, ValidationRules,
     batches, check, end_txn_coordinator_epoch, patch,

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use ottla_common::log::{AppendedBatch, EpochCache, ProducerState, ProducerTable};
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{AppendedBatch, EpochCache, ProducerState, ProducerTable};
 use ottla_protocol::records::{BatchView, EndTxn, batches, end_txn_coordinator_epoch};
 
 fn log_path() -> PathBuf {

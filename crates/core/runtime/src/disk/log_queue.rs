@@ -4,8 +4,8 @@ use std::collections::{HashMap, VecDeque};
 use std::mem;
 use std::sync::Arc;
 
+use ottla_common::log::{DiskJob, DiskReport, LogId};
 use ottla_engine::Input;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 
 use super::Mutex;
 

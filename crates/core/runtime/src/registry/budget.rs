@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use ottla_common::memory::{MemoryPool, StateKind, Usage};
 use ottla_engine::budget::{Budget, Growth, Sender};
 use ottla_engine::memory::BudgetReport;
-use ottla_protocol::memory::{MemoryPool, StateKind, Usage};
 use ottla_registry::{Counts, Decision, Request, Response};
 use parking_lot::Mutex;
 

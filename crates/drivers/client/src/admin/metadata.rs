@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::{Target, TopicPartition};
+use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};

@@ -1,6 +1,6 @@
 //! Ottla's extension for reports that no Kafka API offers (ADR 0038).
 
-use ottla_protocol::extension::report::Report;
+use ottla_common::extension::report::Report;
 use ottla_protocol::ids::NodeId;
 
 use super::{Admin, Result, Target};

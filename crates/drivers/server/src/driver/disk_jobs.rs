@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_common::log::DiskJob;
 use ottla_engine::{Input, Mono};
-use ottla_protocol::log::DiskJob;
 use ottla_runtime::disk::{LogQueue, require_verification};
 
 use super::job::{self, InlineBudget};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use ottla_common::remote::RemoteReport;
 use ottla_engine::Input;
 use ottla_engine::effect::Response;
-use ottla_protocol::remote::RemoteReport;
 use ottla_runtime::validation::{PendingChecks, Tier};
 
 use super::work::Work;

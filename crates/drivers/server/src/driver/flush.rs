@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use ottla_common::log::{DiskJob, LogId};
 use ottla_engine::Input;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogId};
 use ottla_runtime::disk::{FlushGroup, FlushRequest, Flushes};
 use parking_lot::Mutex;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ottla_common::log::DiskReport;
 use ottla_engine::Input;
-use ottla_protocol::log::DiskReport;
 use ottla_storage::LogManager;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;

@@ -1,7 +1,7 @@
 //! The driver's thread pools. Each kind of work has its own, so that a backlog of one kind cannot delay another.
 //! Each log directory has its own too, because a disk that hangs keeps every thread that it gets.
 
-use ottla_protocol::log::{DiskJob, LogId};
+use ottla_common::log::{DiskJob, LogId};
 use ottla_runtime::disk::FlushGroup;
 use tokio::runtime::Handle;
 

@@ -6,12 +6,12 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, DiskReport, LogConfig, LogOpen, LogWrite, PendingBatch, StartupScan, Ticket};
 use ottla_engine::event::NoopObserver;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogConfig, LogOpen, LogWrite, PendingBatch, StartupScan, Ticket};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, Compression, NewRecord, TargetCompression, TimestampType, ValidationRules,
 };

@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use ottla_common::log::{DiskJob, LogId, Ticket};
+use ottla_common::remote::RemoteJob;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
-use ottla_protocol::log::{DiskJob, LogId, Ticket};
-use ottla_protocol::remote::RemoteJob;
 use ottla_runtime::disk::LogQueue;
 
 use super::{NodeState, Responder};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_common::log::StorageError;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{NodeConfig, RegistryConfig};
@@ -13,7 +14,6 @@ use ottla_engine::effect::Claim;
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::StorageError;
 use ottla_storage::{LogManager, StartError};
 use ottla_timeline::{Id, Record, RecordKey};
 use tokio::runtime::Handle;

@@ -6,8 +6,8 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::log::LogId;
 
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;

@@ -7,8 +7,8 @@ mod transactions;
 
 use std::sync::Arc;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
-use ottla_protocol::log::LogId;
 
 use crate::history::{
     Circumstances, Excuse, Expiration, FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation,

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::LogId;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::log::LogId;
 
 use super::{LateRequest, OpKind, Operation, Tp};
 

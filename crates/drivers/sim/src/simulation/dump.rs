@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
+use ottla_common::log::{AppendedBatch, EpochCache, LogId, LogState, ProducerState, ProducerTable, StorageErrorKind};
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::{AppendedBatch, EpochCache, LogId, LogState, ProducerState, ProducerTable, StorageErrorKind};
 use ottla_protocol::records::{BatchHeader, BatchView, EndTxn, MAX_DECOMPRESSED_BYTES, RecordIter, batches};
 use ottla_storage::LogManager;
 

@@ -6,8 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::LogId;
 use ottla_protocol::records::{BatchHeader, BatchView, MAGIC};
 use ottla_storage::{Disk as _, MemDisk};
 

@@ -1,7 +1,7 @@
 //! Injects random faults and tracks their fault windows.
 
+use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::{CrashKind, Operation};
 
 use super::machine::{Calls, DiskStall};

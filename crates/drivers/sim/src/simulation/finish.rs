@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{Offset, PartitionId};
-use ottla_protocol::log::LogId;
 use ottla_storage::CrashKind;
 
 use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};

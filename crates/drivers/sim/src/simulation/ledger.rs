@@ -10,8 +10,8 @@
 use std::ops::Range;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{LogId, PendingBatch};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::records::BatchView;
 
 use super::{Anomaly, Machine, Simulation};

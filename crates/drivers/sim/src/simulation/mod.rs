@@ -75,9 +75,9 @@ mod traffic;
 mod transaction_bugs;
 mod wire;
 
+use ottla_common::log::LogId;
 use ottla_engine::input::ConnectionId;
 use ottla_protocol::ids::{Offset, TopicId};
-use ottla_protocol::log::LogId;
 use ottla_runtime::faults::Rules;
 
 use self::administration::Administration;

@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use ottla_common::log::{LogId, PendingBatch};
 use ottla_engine::Event;
 use ottla_engine::input::ConnectionId;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::messages::RequestBody;
 
 use super::host::Host;

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::{CrashKind, JournalConfig};
 
 use super::InjectedBug;

@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use bytes::{Buf as _, BufMut as _, TryGetError};
+use ottla_common::log::{EpochCache, LogId, Omissions};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{EpochCache, LogId, Omissions};
 use ottla_protocol::records::{crc32c, crc32c_append};
 
 use super::names::{self, DirName};

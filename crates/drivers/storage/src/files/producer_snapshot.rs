@@ -10,8 +10,8 @@
 use std::io::{self, IoSlice};
 use std::path::Path;
 
+use ottla_common::log::{AppendedBatch, DerivedState, ProducerState, ProducerTable};
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{AppendedBatch, DerivedState, ProducerState, ProducerTable};
 use ottla_protocol::records::crc32c;
 
 use super::names::{FileKind, parse_segment_file};

@@ -8,8 +8,8 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
+use ottla_common::log::AbortedTransaction;
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::AbortedTransaction;
 use ottla_protocol::records::crc32c_append;
 use parking_lot::Mutex;
 

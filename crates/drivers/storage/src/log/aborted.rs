@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{AbortedTransaction, StorageError};
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::{AbortedTransaction, StorageError};
 use ottla_protocol::records::TransactionResult;
 
 use super::Log;

@@ -8,11 +8,11 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_protocol::ids::{Offset, PartitionName, Timestamp};
-use ottla_protocol::log::{
+use ottla_common::log::{
     LogConfig, LogId, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError,
     retained_until,
 };
+use ottla_protocol::ids::{Offset, PartitionName, Timestamp};
 
 use super::Log;
 use crate::segment::Segment;

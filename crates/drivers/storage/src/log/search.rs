@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_common::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 
 use super::Log;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use ottla_common::log::{CleanReport, LogClean, LogId, StorageError, is_group_topic};
 use ottla_protocol::ids::{Offset, PartitionId};
-use ottla_protocol::log::{CleanReport, LogClean, LogId, StorageError, is_group_topic};
 
 use super::LogManager;
 use super::log_dir::LogDir;

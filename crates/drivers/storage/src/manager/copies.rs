@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use ottla_protocol::log::ReadSlice;
+use ottla_common::log::ReadSlice;
 use ottla_protocol::records::Records;
 
 /// The limit for a node. Each read in progress may exceed it by its own size.

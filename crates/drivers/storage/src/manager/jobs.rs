@@ -1,6 +1,6 @@
 //! Dispatches the engine's disk jobs.
 
-use ottla_protocol::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError, Verification};
+use ottla_common::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError, Verification};
 use ottla_protocol::records::Records;
 
 use super::LogManager;
@@ -87,7 +87,7 @@ impl LogManager {
 
     /// Returns the node's memory pool. The storage is the first part of a node to start, so it creates the pool.
     #[must_use]
-    pub fn memory_pool(&self) -> &std::sync::Arc<ottla_protocol::memory::MemoryPool> {
+    pub fn memory_pool(&self) -> &std::sync::Arc<ottla_common::memory::MemoryPool> {
         &self.open_files.segments.pool
     }
 

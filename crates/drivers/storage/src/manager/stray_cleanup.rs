@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{EpochCache, LogId, StrayId, StrayLog, StrayPart};
 use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{EpochCache, LogId, StrayId, StrayLog, StrayPart};
 use ottla_protocol::records::BatchHeader;
 
 use super::LogManager;

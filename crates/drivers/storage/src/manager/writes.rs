@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogWrite, StorageError, StorageErrorKind, is_group_topic,
 };
+use ottla_protocol::ids::{Offset, Uuid};
 
 use super::log_dir::LogDir;
 use super::reserve::Share;

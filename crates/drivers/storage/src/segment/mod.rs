@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
+use ottla_common::log::{LogConfig, PendingBatch, StorageError};
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogConfig, PendingBatch, StorageError};
 use ottla_protocol::records::BatchHeader;
 use parking_lot::Mutex;
 

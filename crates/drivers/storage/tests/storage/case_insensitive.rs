@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::symlink;
 
+use ottla_common::log::{LogId, StorageErrorKind};
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::{LogId, StorageErrorKind};
 
 use crate::support::*;
 

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use ottla_common::log::{CleanupPolicy, DiskReport, LogConfig, LogRead, OffsetQuery, Verification};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, DiskReport, LogConfig, LogRead, OffsetQuery, Verification};
 use ottla_storage::{
     CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, JournalConfig, LogManager, MemDisk,
 };

@@ -1,7 +1,7 @@
 //! When `remote.copy.lag.ms` holds back the upload of a closed segment (KIP-1241).
 
+use ottla_common::log::{DiskJob, DiskReport, LogConfig, Ticket, Tiering, UploadQuery};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{DiskJob, DiskReport, LogConfig, Ticket, Tiering, UploadQuery};
 use ottla_storage::MemDisk;
 
 use crate::support::*;

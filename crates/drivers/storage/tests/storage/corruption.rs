@@ -3,8 +3,8 @@
 
 use std::io::IoSlice;
 
+use ottla_common::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind, Verification};
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind, Verification};
 use ottla_protocol::records::{BatchBuilder, BatchError, BatchView, ProducerBatch, batches};
 use ottla_storage::{FileMode, LogManager, MemDisk};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ottla_common::log::{LogConfig, LogId, StorageError};
 use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, StorageError};
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
 
 use crate::support::*;

@@ -7,10 +7,10 @@ mod search;
 use std::io::IoSlice;
 use std::path::Path;
 
-use ottla_protocol::ids::{LeaderEpoch, Timestamp};
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, PendingBatch, StorageErrorKind,
 };
+use ottla_protocol::ids::{LeaderEpoch, Timestamp};
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};

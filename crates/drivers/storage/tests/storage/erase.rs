@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
-use ottla_protocol::ids::{LeaderEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     LogConfig, LogId, LogMove, LogRead, LogState, MoveStep, PendingBatch, ProducerState, StorageErrorKind, Verification,
 };
+use ottla_protocol::ids::{LeaderEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, Compression, NewRecord, ProducerBatch, RecordIter, Records, TransactionResult, batches,
 };

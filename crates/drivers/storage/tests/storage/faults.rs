@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use ottla_common::log::{LogConfig, LogId, LogOpen, LogRead, LogWrite, StorageErrorKind, Verification};
 use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{LogConfig, LogId, LogOpen, LogRead, LogWrite, StorageErrorKind, Verification};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
 use crate::support::*;

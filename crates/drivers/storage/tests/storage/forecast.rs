@@ -1,10 +1,10 @@
 //! The forecast of retention agrees with what retention then does.
 
-use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{
+use ottla_common::log::{
     BytesBelow, DiskJob, DiskReport, Forecast, ForecastQuery, LogConfig, LogWrite, PendingBatch, RemoteExtent, Ticket,
 };
-use ottla_protocol::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
+use ottla_common::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
+use ottla_protocol::ids::Timestamp;
 use ottla_storage::LogManager;
 use proptest::collection::vec;
 use proptest::prelude::*;

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
+use ottla_common::log::{LogConfig, LogState, PendingBatch, StorageErrorKind};
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
-use ottla_protocol::log::{LogConfig, LogState, PendingBatch, StorageErrorKind};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, MemDisk, Operation};
 
 use crate::faults::two_log_dirs;

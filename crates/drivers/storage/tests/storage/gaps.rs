@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::log::{CleanupPolicy, LogConfig};
+use ottla_common::log::{CleanupPolicy, LogConfig};
 use ottla_storage::{CrashKind, Disk as _, FileMode, MemDisk};
 
 use crate::support::*;

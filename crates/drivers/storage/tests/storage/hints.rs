@@ -5,8 +5,8 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use ottla_common::log::{CleanupPolicy, LogConfig, LogId, LogScrub, LogSearch, LogState, OffsetQuery};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogId, LogScrub, LogSearch, LogState, OffsetQuery};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, NewRecord, batches};
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};

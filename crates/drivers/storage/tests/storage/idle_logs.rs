@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use ottla_common::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
 use ottla_protocol::ids::{PartitionId, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
 
 use crate::support::*;

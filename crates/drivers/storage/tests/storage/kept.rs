@@ -3,7 +3,7 @@
 use std::io::IoSlice;
 use std::path::PathBuf;
 
-use ottla_protocol::log::DeletedLog;
+use ottla_common::log::DeletedLog;
 use ottla_protocol::records::crc32c;
 use ottla_storage::FileMode;
 use serde_json::{Value, json};

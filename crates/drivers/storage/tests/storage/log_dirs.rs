@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use ottla_common::log::{LogId, LogOpen, StorageErrorKind};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, LogOpen, StorageErrorKind};
 use ottla_storage::{FaultPlan, LogManager, LogManagerConfig, MemDisk, Operation};
 
 use crate::support::*;

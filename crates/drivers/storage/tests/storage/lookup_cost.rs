@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
+use ottla_common::log::{LogConfig, OffsetQuery};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogConfig, OffsetQuery};
 use ottla_storage::{LogManager, MemDisk};
 
 use crate::support::*;

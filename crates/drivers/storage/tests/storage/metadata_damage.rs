@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use ottla_common::log::{LogId, LogOpen, LogWrite, MetadataDamage, MetadataLoss, MetadataRebuild};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogId, LogOpen, LogWrite, MetadataDamage, MetadataLoss, MetadataRebuild};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, LogManager, MemDisk};
 

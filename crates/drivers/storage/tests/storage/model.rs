@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_common::log::{LogConfig, OffsetQuery, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogConfig, OffsetQuery, StorageError, StorageErrorKind};
 use ottla_protocol::records::Compression;
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
 use proptest::collection::vec;

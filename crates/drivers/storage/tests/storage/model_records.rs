@@ -5,11 +5,11 @@ mod truncation;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanupPolicy, EpochCache, LogConfig, LogRead, LogState, OffsetQuery, PendingBatch, ProducerTable, StorageError,
     StorageErrorKind, TimestampAndOffset, Verification,
 };
+use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchView, Compression, ProducerBatch, patch, rebuild_batch};
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
 use proptest::prelude::*;
@@ -448,7 +448,7 @@ impl Model {
         }
         for (id, found) in found.iter() {
             let Some(expected) = table.get(id) else { panic!("producer {id} has no batches in the model: {found:?}") };
-            let last = |state: &ottla_protocol::log::ProducerState| {
+            let last = |state: &ottla_common::log::ProducerState| {
                 let batch = state.batches.last();
                 let position = batch.map(|it| (it.last_sequence, it.last_offset, it.offset_delta));
 

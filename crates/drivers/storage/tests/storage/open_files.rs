@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
+use ottla_common::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileLimits, JournalConfig, LogManager, LogManagerConfig, OpenFiles};
 

@@ -2,7 +2,7 @@
 
 use std::io::IoSliceMut;
 
-use ottla_protocol::log::{LogConfig, LogRead, Verification};
+use ottla_common::log::{LogConfig, LogRead, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileSlice, JournalConfig};
 use rustix::io::{Errno, ReadWriteFlags, preadv2};

@@ -1,8 +1,8 @@
 //! While memory is short, logs write larger segments, and still delete their records on time.
 
+use ottla_common::log::{CleanupPolicy, LogConfig, LogWrite, RetentionLimits};
+use ottla_common::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogWrite, RetentionLimits};
-use ottla_protocol::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
 use ottla_storage::LogManager;
 
 use crate::support::*;

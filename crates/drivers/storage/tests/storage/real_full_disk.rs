@@ -4,8 +4,8 @@ use std::io::IoSlice;
 use std::path::PathBuf;
 use std::process::Command;
 
+use ottla_common::log::{LogConfig, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogConfig, StorageErrorKind};
 use ottla_storage::FileMode;
 
 use crate::support::*;

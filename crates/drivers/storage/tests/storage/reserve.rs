@@ -3,10 +3,10 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanupPolicy, LogClean, LogConfig, LogId, LogOpen, OFFSETS_TOPIC, SHARE_STATE_TOPIC, StorageErrorKind,
 };
+use ottla_protocol::ids::Timestamp;
 use ottla_storage::{FaultPlan, FileMode, LogManager, LogManagerConfig, MemDisk};
 
 use crate::support::*;

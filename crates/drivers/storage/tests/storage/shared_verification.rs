@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ottla_protocol::log::{
+use ottla_common::log::{
     DiskJob, DiskReport, LogConfig, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification,
 };
 use ottla_storage::{LogManager, MemDisk};

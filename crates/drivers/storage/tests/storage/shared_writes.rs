@@ -1,8 +1,8 @@
 //! The appends of many logs share the journal's writes and fsyncs, without weakening what a report promises.
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{DiskJob, DiskReport, LogConfig, LogId, LogWrite, StorageErrorKind};
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogConfig, LogId, LogWrite, StorageErrorKind};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, JournalConfig, LogManager, LogManagerConfig, MemDisk, Operation};
 
 use crate::support::*;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use ottla_protocol::ids::{
-    LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
-};
-use ottla_protocol::log::{
+use ottla_common::log::{
     AppendReport, LogClean, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery,
     PendingBatch, StorageError, TimestampAndOffset, Verification,
+};
+use ottla_protocol::ids::{
+    LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, Compression, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult,

@@ -4,8 +4,8 @@
 use std::io::IoSlice;
 use std::path::Path;
 
+use ottla_common::log::{LogId, StoredMetadata};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogId, StoredMetadata};
 use ottla_storage::{FileMode, LogManager, LogManagerConfig, StartError, inspect_takeover};
 
 use crate::kafka_log_dir::{self, content, kafka_log_dir};

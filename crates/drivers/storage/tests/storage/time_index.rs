@@ -3,8 +3,8 @@
 use std::io::IoSlice;
 use std::path::Path;
 
+use ottla_common::log::{LogConfig, OffsetQuery, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::{LogConfig, OffsetQuery, StorageErrorKind};
 use ottla_storage::{Disk, FileMode, LogManager, MemDisk};
 
 use crate::support::*;

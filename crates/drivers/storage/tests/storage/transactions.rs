@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError, Verification,
 };
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, ControlType, EndTxn, NewRecord, ProducerBatch, TransactionResult, batches, end_txn_batch,
 };

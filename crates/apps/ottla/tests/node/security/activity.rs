@@ -1,8 +1,8 @@
 //! Who may see which clients and events.
 
 use ottla_access::acl::{CLUSTER_NAME, Operation, Permission, ResourceType};
+use ottla_common::extension::report::ReportKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::report::ReportKind;
 use ottla_protocol::messages::DescribeClusterRequest;
 
 use super::admin::set_quota;

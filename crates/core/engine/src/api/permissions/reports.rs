@@ -8,15 +8,15 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::Operation::{ClusterAction, Describe, DescribeConfigs};
 use ottla_access::acl::{Acls, Action, Authorizer, CLUSTER_NAME, Operation, ResourceType};
-use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::clients::{Client, ClientError};
-use ottla_protocol::extension::event::{Id, Record};
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::remote::Remnant;
-use ottla_protocol::extension::report::{
+use ottla_common::extension::clients::{Client, ClientError};
+use ottla_common::extension::event::{Id, Record};
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::extension::remote::Remnant;
+use ottla_common::extension::report::{
     BackupStatusRequest, CallerRequest, ClientsRequest, DenialsRequest, EventsRequest, ProblemsRequest,
     RebalancesRequest, Report, SharePartitionsRequest, StoreEventsRequest, TieredSizesRequest, TrafficRequest,
 };
+use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ApiKey;
 
 use crate::api::authorization::authorization_error;

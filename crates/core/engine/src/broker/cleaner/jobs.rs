@@ -2,7 +2,7 @@
 
 use core::ops::RangeInclusive;
 
-use ottla_protocol::log::{CleanReport, DiskJob, LogClean, LogId, StorageError, StorageErrorKind};
+use ottla_common::log::{CleanReport, DiskJob, LogClean, LogId, StorageError, StorageErrorKind};
 
 use super::Cleaner;
 use crate::broker::retention;

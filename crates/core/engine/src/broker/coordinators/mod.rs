@@ -8,9 +8,9 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_protocol::extension::positions::{PositionQuery, Positions};
-use ottla_protocol::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
-use ottla_protocol::log::{LogId, StorageError};
+use ottla_common::extension::positions::{PositionQuery, Positions};
+use ottla_common::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
+use ottla_common::log::{LogId, StorageError};
 use ottla_protocol::messages::ReadShareGroupStateSummaryResponse;
 
 use super::shared::Shared;

@@ -1,10 +1,10 @@
 //! Handles a leader's responses to the replica fetcher.
 
 use bytes::Bytes;
+use ottla_common::extension::tags::OMISSIONS_TAG;
+use ottla_common::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::OMISSIONS_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
-use ottla_protocol::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 

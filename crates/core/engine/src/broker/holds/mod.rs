@@ -13,10 +13,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::extension::positions::HeldTopic;
+use ottla_common::log::{DiskJob, LogDirUsage, LogId, Ticket};
 use ottla_planner::Disk;
-use ottla_protocol::extension::positions::HeldTopic;
 use ottla_protocol::ids::{Offset, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, Ticket};
 use ottla_protocol::messages::ResponseBody;
 
 use super::log_dirs::LogDirs;

@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
+use ottla_common::log::{DiskJob, Forecast, StorageError, Ticket};
 use ottla_planner::Disk;
-use ottla_protocol::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_protocol::ids::{TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, Forecast, StorageError, Ticket};
 
 use super::{HeldLog, Holds};
 use crate::broker::log_dirs::LogDirs;

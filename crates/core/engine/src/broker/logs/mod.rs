@@ -8,8 +8,8 @@ mod deletions;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_common::log::{DiskJob, LogId, ScannedLog};
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::log::{DiskJob, LogId, ScannedLog};
 use ottla_protocol::messages::ResponseBody;
 
 use crate::config::TopicConfig;

@@ -2,7 +2,7 @@
 
 use core::ops::{Bound, RangeInclusive};
 
-use ottla_protocol::log::{DiskJob, LogId, LogMove, MoveReport, MoveStep, StorageError, StorageErrorKind};
+use ottla_common::log::{DiskJob, LogId, LogMove, MoveReport, MoveStep, StorageError, StorageErrorKind};
 
 use super::{Moves, Phase};
 use crate::broker::shared::Shared;

@@ -2,9 +2,9 @@
 
 use alloc::format;
 
+use ottla_common::log::LogDirUsage;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, Uuid};
-use ottla_protocol::log::LogDirUsage;
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 
 use super::{Directory, Moves};

@@ -6,8 +6,8 @@
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
-use ottla_protocol::log::Ticket;
-use ottla_protocol::remote::{RemoteJob, RemoteReport, RemoteSegment};
+use ottla_common::log::Ticket;
+use ottla_common::remote::{RemoteJob, RemoteReport, RemoteSegment};
 
 use super::ids::Ids;
 use super::start;

@@ -27,10 +27,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{LogId, Ticket, UploadBacklog};
+use ottla_common::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
-use ottla_protocol::log::{LogId, Ticket, UploadBacklog};
 use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 pub use self::backups::BackupStatus;

@@ -8,9 +8,9 @@
 
 use alloc::sync::Arc;
 
+use ottla_common::log::{LogId, StorageError, Ticket};
+use ottla_common::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{LogId, StorageError, Ticket};
-use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::retries::back_off;
 use super::segments::Segments;

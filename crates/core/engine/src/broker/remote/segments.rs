@@ -5,9 +5,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::LogId;
+use ottla_common::remote::{RemoteRecord, RemoteSegment, SegmentState};
 use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
-use ottla_protocol::log::LogId;
-use ottla_protocol::remote::{RemoteRecord, RemoteSegment, SegmentState};
 
 use crate::metadata::Image;
 

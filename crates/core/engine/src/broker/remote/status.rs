@@ -5,9 +5,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::problem::{Awaited, BackupProblem, NodeProblem};
-use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
-use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
+use ottla_common::extension::problem::{Awaited, BackupProblem, NodeProblem};
+use ottla_common::log::{LogId, LogRead, StorageError, StorageErrorKind};
+use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
 use super::backups::BackupStatus;
 use super::retries::back_off;

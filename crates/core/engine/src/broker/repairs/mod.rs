@@ -15,9 +15,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::problem::{DamageProblem, Outlook};
+use ottla_common::extension::problem::{DamageProblem, Outlook};
+use ottla_common::log::{DamagedRange, LogDamage, LogId};
 use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{DamagedRange, LogDamage, LogId};
 
 use self::attempt::Attempt;
 use super::shared::Shared;

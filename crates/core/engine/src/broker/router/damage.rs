@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{LogId, ScrubReport, StorageError, StorageErrorKind};
+use ottla_common::log::{LogId, ScrubReport, StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::broker::repairs::{Finding, report_damage};

@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_protocol::log::{DeletedLog, DiskJob, LogId};
+use ottla_common::log::{DeletedLog, DiskJob, LogId};
 
 use super::Broker;
 use crate::context::Context;

@@ -1,6 +1,6 @@
 //! Routes the inputs of held retention.
 
-use ottla_protocol::log::{LogDirUsage, LogId};
+use ottla_common::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::ResponseBody;
 
 use super::Broker;

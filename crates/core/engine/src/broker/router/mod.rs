@@ -20,8 +20,8 @@ mod updates;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_common::log::DiskJob;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
-use ottla_protocol::log::DiskJob;
 
 use super::auto_create::AutoTopicCreation;
 use super::cleaner::Cleaner;

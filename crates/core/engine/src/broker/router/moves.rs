@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{LogDirUsage, LogId, MoveReport, StorageError, Ticket};
+use ottla_common::log::{LogDirUsage, LogId, MoveReport, StorageError, Ticket};
 
 use super::Broker;
 use crate::context::Context;

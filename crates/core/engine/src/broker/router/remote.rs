@@ -3,9 +3,9 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{DiskReport, LogRead, LogSearch, StorageError, StorageErrorKind};
+use ottla_common::log::{DiskReport, LogRead, LogSearch, StorageError, StorageErrorKind};
+use ottla_common::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 use super::Broker;

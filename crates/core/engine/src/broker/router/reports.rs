@@ -2,12 +2,12 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogState, RemovedSegments, StorageError, StorageErrorKind,
     Ticket,
 };
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::records::{CheckedRecords, ValidationError};
 
 use super::Broker;

@@ -3,8 +3,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::log::LogId;
 
 use super::Broker;
 use crate::config::NodeConfig;

@@ -5,12 +5,12 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::iter;
 
-use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
-use ottla_protocol::extension::mirror::MirrorStatus;
-use ottla_protocol::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
+use ottla_common::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_common::extension::mirror::MirrorStatus;
+use ottla_common::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
+use ottla_common::log::LogId;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::LogId;
-use ottla_protocol::memory::StateKind;
 
 use super::Broker;
 use crate::broker::remote::RemoteStatus;

@@ -1,7 +1,7 @@
 //! Starts and stops the components as the broker moves through its [`lifecycle`].
 
-use ottla_protocol::extension::status::BrokerCondition;
-use ottla_protocol::log::{LogId, StartupScan};
+use ottla_common::extension::status::BrokerCondition;
+use ottla_common::log::{LogId, StartupScan};
 
 use super::Broker;
 use crate::broker::coordinators::request_producer_ids;

@@ -3,8 +3,8 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_common::log::{LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::context::{Context, Timer};

@@ -24,9 +24,9 @@ mod saturation;
 
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::status::BrokerCondition;
+use ottla_common::extension::status::BrokerCondition;
+use ottla_common::log::{LogId, Ticket};
 use ottla_protocol::ids::{NodeId, Uuid};
-use ottla_protocol::log::{LogId, Ticket};
 
 use super::fetchers::Fetchers;
 use super::log_dirs::LogDirs;

@@ -10,10 +10,10 @@
 
 use alloc::vec;
 
+use ottla_common::log::{LogId, StrayLog, StrayPart};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::LeaderEpoch;
-use ottla_protocol::log::{LogId, StrayLog, StrayPart};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};

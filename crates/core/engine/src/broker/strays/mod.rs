@@ -8,8 +8,8 @@
 mod comparison;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{DiskJob, StrayId, StrayLog, StrayPart};
 use ottla_protocol::ids::BrokerEpoch;
-use ottla_protocol::log::{DiskJob, StrayId, StrayLog, StrayPart};
 use ottla_protocol::messages::ResponseBody;
 
 use self::comparison::{Query, Step};

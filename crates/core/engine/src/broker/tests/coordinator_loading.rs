@@ -5,11 +5,11 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::{DiskJob, DiskReport, LogId, LogState};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
 use ottla_protocol::messages::{
     DeleteGroupsRequest, HeartbeatRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, OffsetFetchRequest,
 };

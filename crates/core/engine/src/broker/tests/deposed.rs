@@ -2,9 +2,9 @@
 
 use alloc::vec;
 
+use ottla_common::log::{DiskReport, LogId};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, PartitionId};
-use ottla_protocol::log::{DiskReport, LogId};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};

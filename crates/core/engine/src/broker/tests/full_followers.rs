@@ -2,8 +2,8 @@
 
 use alloc::vec;
 
+use ottla_common::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 

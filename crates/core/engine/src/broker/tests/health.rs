@@ -3,9 +3,9 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::problem::NodeProblem;
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ids::PartitionId;
-use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::DeleteTopicsRequest;
 
 use crate::controller::tests::cluster::Cluster;

@@ -2,9 +2,9 @@
 
 use alloc::vec;
 
+use ottla_common::log::{DiskJob, DiskReport, LogSearch, Ticket, TimestampAndOffset};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogSearch, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ResponseBody};

@@ -2,9 +2,9 @@
 
 use alloc::vec;
 
+use ottla_common::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody};

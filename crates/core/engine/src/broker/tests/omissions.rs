@@ -1,7 +1,7 @@
 //! Followers and repairs that may have missed a tombstone or a marker (ADR 0046).
 
-use ottla_protocol::extension::tags::OMISSIONS_TAG;
-use ottla_protocol::log::{DerivedStateWriter, Omissions};
+use ottla_common::extension::tags::OMISSIONS_TAG;
+use ottla_common::log::{DerivedStateWriter, Omissions};
 
 use super::damage::batch_at;
 use super::*;

@@ -4,8 +4,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, DiskReport, LogRead, ReadSlice, Ticket, Verification};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, DiskReport, LogRead, ReadSlice, Ticket, Verification};
 use ottla_protocol::records::Records;
 
 use super::{Fixture, follower_request};

@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::vec;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, DiskReport, LogId, StrayId, StrayLog, StrayPart};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, StrayId, StrayLog, StrayPart};
 use ottla_protocol::messages::OffsetForLeaderEpochResponse;
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};

@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_protocol::balancer::MOVING_PARTITIONS;
+use ottla_common::balancer::MOVING_PARTITIONS;
+use ottla_common::log::{DiskJob, DiskReport, ReadSlice};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, DiskReport, ReadSlice};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};

@@ -3,8 +3,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ids::{TopicId, Uuid};
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{self, DirectoryData};

@@ -1,8 +1,8 @@
 //! Budgets in a cluster whose brokers have different memory limits.
 
+use ottla_common::extension::tags::STATE_BYTES_TAG;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::STATE_BYTES_TAG;
-use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::UnregisterBrokerRequest;
 use ottla_protocol::messages::broker_registration_request::Feature;
 

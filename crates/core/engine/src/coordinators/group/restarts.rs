@@ -7,7 +7,7 @@
 use alloc::string::{String, ToString as _};
 use core::net::IpAddr;
 
-use ottla_protocol::extension::rebalance::Restarts;
+use ottla_common::extension::rebalance::Restarts;
 
 use super::offsets::TopicNames;
 use crate::primitives::time::Mono;

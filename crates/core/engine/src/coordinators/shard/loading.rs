@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 
 use bytes::Bytes;
 use ottla_collections::entry::Entry;
-use ottla_protocol::log::{DiskJob, LogId, StorageError};
+use ottla_common::log::{DiskJob, LogId, StorageError};
 use ottla_protocol::records::{BatchView, ControlType, RecordIter, TransactionResult, batches};
 
 use super::pacer::Pacer;

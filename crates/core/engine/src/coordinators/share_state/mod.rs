@@ -14,9 +14,9 @@ mod values;
 
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::LogId;
 
 use crate::api::ShareStateBody;
 use crate::context::{Context, PartialResponses};

@@ -7,10 +7,10 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::extension::loss::KnownLoss;
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::KnownLoss;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::LogId;
 
 use super::cleanup::LogUsage;
 use super::messages::{PartitionResult, StateApi};

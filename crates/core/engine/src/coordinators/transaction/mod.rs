@@ -28,9 +28,9 @@ mod tests;
 
 use alloc::vec::Vec;
 
-use ottla_protocol::memory::StateKind;
+use ottla_common::memory::StateKind;
+use ottla_common::remote::LastTransaction;
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
-use ottla_protocol::remote::LastTransaction;
 
 use crate::context::PartialResponses;
 use crate::coordinators::leader_calls::LeaderCalls;

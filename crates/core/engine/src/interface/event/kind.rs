@@ -4,11 +4,11 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use ottla_common::extension::problem::Stall;
+use ottla_common::log::RemovalReason;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::problem::Stall;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, ProducerId, Uuid};
-use ottla_protocol::log::RemovalReason;
-use ottla_protocol::memory::StateKind;
 
 use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;

@@ -46,7 +46,7 @@ pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
 pub use offset_expiry::{OffsetExpiryReason, UnreadExpiry};
 pub use operation::ControllerOperation;
-pub use ottla_protocol::extension::problem::{Stall, StallKind};
+pub use ottla_common::extension::problem::{Stall, StallKind};
 pub use ottla_protocol::ids::PartitionName;
 pub use poll_timeout::PollTimeout;
 pub use remote::RemoteChange;

@@ -11,10 +11,10 @@ use core::net::IpAddr;
 
 use bytes::Bytes;
 use ottla_access::Principal;
-use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
+use ottla_common::log::{DiskReport, StartupScan, Ticket};
+use ottla_common::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{CheckedRecords, PrecheckedBatch, ValidationError};
-use ottla_protocol::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 pub use self::peer_response::VerifiedResponse;

@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::mirror::MirrorId;
+use ottla_common::extension::mirror::MirrorId;
 use ottla_protocol::ids::NodeId;
 
 use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};

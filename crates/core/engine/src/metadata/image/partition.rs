@@ -2,11 +2,11 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::loss::Losses;
-use ottla_protocol::extension::tags::CHOSEN_FACTOR_TAG;
-use ottla_protocol::health::Replication;
+use ottla_common::extension::loss::Losses;
+use ottla_common::extension::tags::CHOSEN_FACTOR_TAG;
+use ottla_common::health::Replication;
+use ottla_common::log::LOST_DIRECTORY;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
-use ottla_protocol::log::LOST_DIRECTORY;
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 use ottla_protocol::wire::UnknownTags;
 

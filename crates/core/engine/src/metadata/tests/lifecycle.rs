@@ -5,8 +5,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
-use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use ottla_protocol::messages::init_producer_id_request::InitProducerIdRequest;
 use ottla_protocol::messages::{

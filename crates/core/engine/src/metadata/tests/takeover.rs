@@ -4,9 +4,9 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::{DiskJob, StoredMetadata};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Timestamp, Uuid};
-use ottla_protocol::log::{DiskJob, StoredMetadata};
 use ottla_protocol::messages::client_quota_record::EntityData;
 use ottla_protocol::messages::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord, DelegationTokenRecord, FeatureLevelRecord,

@@ -4,8 +4,8 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::DiskJob;
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::messages::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,

@@ -4,10 +4,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::memory::{STATE_MAX_BYTES, StateKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::memory::{STATE_MAX_BYTES, StateKind};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_protocol::messages::alter_user_scram_credentials_request::{

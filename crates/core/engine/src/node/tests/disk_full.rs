@@ -3,10 +3,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
-use ottla_protocol::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::{
     CreateTopicsRequest, InitProducerIdRequest, MetadataRequest, RequestBody, ResponseBody,

@@ -5,12 +5,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{
+use ottla_common::log::{
     AppendReport, CleanReport, DiskJob, DiskReport, FlushScope, Forecast, LogClean, LogDirUsage, LogId, LogOpen,
     LogSearch, LogState, LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError,
     StorageErrorKind,
 };
+use ottla_protocol::ids::Offset;
 
 use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
 

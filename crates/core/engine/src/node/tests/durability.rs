@@ -4,11 +4,11 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
-use ottla_protocol::extension::problem::NodeProblem;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
 

@@ -2,10 +2,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_access::acl::{Operation, PatternType, Permission, ResourceType};
+use ottla_common::activity::LAG_CLIENT_ID;
+use ottla_common::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::fetch_request::ForgottenTopic;
 use ottla_protocol::messages::{CreateAclsRequest, FetchRequest};

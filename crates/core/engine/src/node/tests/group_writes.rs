@@ -3,8 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, JoinGroupRequest, ResponseBody};

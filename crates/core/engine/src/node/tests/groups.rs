@@ -5,10 +5,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::activity::Fetching;
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::activity::Fetching;
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;

@@ -1,8 +1,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::{DiskJob, DiskReport, FlushReport, LogId};
 use ottla_protocol::ids::{Offset, PartitionId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, FlushReport, LogId};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::{ApiVersionsRequest, CreateDelegationTokenRequest, CreateTopicsRequest};
 

@@ -5,7 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_protocol::log::{DiskJob, LogId};
+use ottla_common::log::{DiskJob, LogId};
 
 use super::driver::{TestNode, batch};
 use super::produce;

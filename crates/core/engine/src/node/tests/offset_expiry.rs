@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::StorageErrorKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::StorageErrorKind;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, DeleteRecordsRequest, FindCoordinatorRequest};
 

@@ -1,8 +1,8 @@
 use alloc::vec;
 
+use ottla_common::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
-use ottla_protocol::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::records::{PrecheckedBatch, ProducerBatch};
 
 use super::driver::{TestNode, batch, values};

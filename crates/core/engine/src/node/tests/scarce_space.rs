@@ -2,9 +2,9 @@
 
 use alloc::vec;
 
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::extension::share::progress_group;
-use ottla_protocol::log::DiskJob;
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::extension::share::progress_group;
+use ottla_common::log::DiskJob;
 
 use super::driver::{TestNode, batch};
 use super::produce;

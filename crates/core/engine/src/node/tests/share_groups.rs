@@ -5,8 +5,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };

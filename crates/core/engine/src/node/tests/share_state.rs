@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::FindCoordinatorRequest;
 
 use super::driver::{TestNode, batch};

@@ -13,9 +13,9 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::PartitionId;
-use ottla_protocol::log::LogId;
 
 use super::plan::View;
 use super::requester::FetchRequester;

@@ -32,9 +32,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
+use ottla_common::memory::StateKind;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
-use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
 use crate::budget::Growth;

@@ -3,9 +3,9 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::OMISSIONS_TAG;
+use ottla_common::log::{LogId, ReadSlice};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::OMISSIONS_TAG;
-use ottla_protocol::log::{LogId, ReadSlice};
 use ottla_protocol::messages::FetchResponse;
 use ottla_protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
@@ -151,7 +151,7 @@ fn partition_data(slot: &Slot, isolation: Isolation) -> PartitionData {
 }
 
 fn aborted(read: &ReadSlice) -> Vec<AbortedTransaction> {
-    let wire = |one: &ottla_protocol::log::AbortedTransaction| AbortedTransaction {
+    let wire = |one: &ottla_common::log::AbortedTransaction| AbortedTransaction {
         producer_id: one.producer_id.get(),
         first_offset: one.first_offset.get(),
         ..Default::default()

@@ -12,9 +12,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
-use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
 
 use super::followers::Follower;

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::extension::mirror::MirrorReport;
+use ottla_common::extension::tags::MIRROR_REPORT_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::mirror::MirrorReport;
-use ottla_protocol::extension::tags::MIRROR_REPORT_TAG;
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::records::CopiedBatch;
 

@@ -6,8 +6,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::LogId;
 use ottla_protocol::messages::ListOffsetsRequest;
 
 use super::Queries;

@@ -4,9 +4,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::forecast::{ForecastRequest, MAX_POSITIONS};
-use ottla_protocol::extension::tags::FORECASTS_TAG;
-use ottla_protocol::log::{DiskJob, Forecast, ForecastQuery, StorageError, Ticket, WaitsFor};
+use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS};
+use ottla_common::extension::tags::FORECASTS_TAG;
+use ottla_common::log::{DiskJob, Forecast, ForecastQuery, StorageError, Ticket, WaitsFor};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::UnknownTags;
 

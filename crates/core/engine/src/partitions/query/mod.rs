@@ -14,8 +14,8 @@ mod producers;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
 use crate::context::{Context, PartialResponses, Timer};

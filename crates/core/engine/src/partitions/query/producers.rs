@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::ProducerState;
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::ProducerState;
 use ottla_protocol::messages::describe_producers_response::{self as wire, PartitionResponse, TopicResponse};
 use ottla_protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
 

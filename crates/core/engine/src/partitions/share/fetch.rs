@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use ottla_access::acl::Operation;
+use ottla_common::log::{DiskJob, LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::{DiskJob, LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ApiKey;
 
 use super::chunk::{Chunk, MAX_CHUNK_BYTES};

@@ -26,9 +26,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::problem::{NodeProblem, ShareProblem};
+use ottla_common::extension::problem::{NodeProblem, ShareProblem};
+use ottla_common::log::{LogId, Ticket};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, Ticket};
 
 use crate::config::NodeConfig;
 use crate::config::share_partition::Settings;

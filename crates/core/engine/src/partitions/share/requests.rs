@@ -4,10 +4,10 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, TopicId};
-use ottla_protocol::log::LogId;
-use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::{ApiKey, ShareAcknowledgeRequest, ShareFetchRequest};
 
 use super::acknowledgements::{self, Acknowledgements};

@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::messages::{MetadataRecord, voters_record};
 use ottla_protocol::records::BatchBuilder;
 

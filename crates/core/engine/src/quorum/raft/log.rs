@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanupPolicy, DerivedState, DiskJob, LogConfig, LogId, LogOpen, LogState, LogWrite, MetadataRebuild, PendingBatch,
 };
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, BatchView, batches};
 
 use super::log_end::LogEnd;

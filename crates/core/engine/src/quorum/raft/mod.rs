@@ -75,10 +75,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::{NodeId, Offset, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     DiskReport, FlushReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind,
 };
+use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::interface::effect::{Claim, Effects};

@@ -6,8 +6,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, MetadataFile};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, MetadataFile};
 use ottla_protocol::wire::EncodeError;
 
 use super::batches::Control;

@@ -15,9 +15,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::mirror::MirrorReport;
+use ottla_common::extension::mirror::MirrorReport;
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
-use ottla_protocol::log::LogId;
 
 use crate::primitives::time::Mono;
 

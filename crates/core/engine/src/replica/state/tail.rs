@@ -2,8 +2,8 @@
 
 use alloc::collections::VecDeque;
 
+use ottla_common::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::records::{BatchSummary, EndTxn};
 
 use super::recent::RecentAppends;

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
+use ottla_common::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable, StorageError, StorageErrorKind};
 use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch};
 
 use super::{Advance, Harness, ME, NOW, empty_log, hosted, summary};

@@ -5,9 +5,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use ottla_common::log::{DerivedStateWriter, DiskJob, EpochCache, FlushScope, LogState, ProducerTable};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
-use ottla_protocol::log::{DerivedStateWriter, DiskJob, EpochCache, FlushScope, LogState, ProducerTable};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use proptest::prelude::*;
 

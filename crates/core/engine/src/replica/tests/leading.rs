@@ -4,12 +4,12 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_common::extension::loss::LossCause;
+use ottla_common::log::{FlushScope, LogState, Omissions};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::LossCause;
 use ottla_protocol::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp,
 };
-use ottla_protocol::log::{FlushScope, LogState, Omissions};
 use ottla_protocol::records::{CheckedBatch, ProducerBatch};
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use ottla_common::extension::problem::NodeProblem;
+use ottla_common::log::{LogDirUsage, LogId};
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::memory::BudgetReport;
@@ -14,8 +16,6 @@ use ottla_engine::node::{
 use ottla_engine::share::SharePartitionStatus;
 use ottla_health::Health;
 use ottla_lag::GroupLag;
-use ottla_protocol::extension::problem::NodeProblem;
-use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::driver::Driver;
 use crate::host::platform::{self, Memory};

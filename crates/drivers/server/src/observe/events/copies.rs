@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ottla_common::extension::report::{Report as _, StoreEventsRequest};
 use ottla_engine::metadata::Image;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::report::{Report as _, StoreEventsRequest};
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
 use ottla_protocol::messages::ResponseBody;
 use tokio::task::spawn_blocking;

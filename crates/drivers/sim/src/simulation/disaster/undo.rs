@@ -1,14 +1,14 @@
 //! Deletes a topic that is in use, and restores it into the running cluster (`wrong-undo`).
 
 use futures_util::TryStreamExt as _;
+use ottla_common::extension::hidden::{Chunk, append_request};
+use ottla_common::log::LogId;
+use ottla_common::remote::{BackupSummary, Completeness};
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_engine::metadata::ResourceType;
-use ottla_protocol::extension::hidden::{Chunk, append_request};
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::log::LogId;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{CreateTopicsRequest, IncrementalAlterConfigsRequest};
-use ottla_protocol::remote::{BackupSummary, Completeness};
 use ottla_restore::At;
 use ottla_restore::topic::TopicRestore;
 

@@ -6,11 +6,11 @@
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_common::config::topic::FLUSH_BEFORE_ACK;
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};
-use ottla_protocol::balancer::AUTO_REPLICATION;
-use ottla_protocol::config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{Flushes, LogQueues};

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use ottla_common::extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem};
+use ottla_common::log::{LogId, StorageError, StorageErrorKind};
 use ottla_engine::event::{DamageChange, PartitionName};
-use ottla_protocol::extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use ottla_storage::{Disk as _, MemDisk};
 
 use super::Machine;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{
+use ottla_common::log::{
     AppendReport, CleanupPolicy, DiskJob, DiskReport, FlushReport, LogConfig, LogId, LogState, LogWrite, PendingBatch,
     ProducerExpiration, ReadSlice, StorageError, StorageErrorKind,
 };
+use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Record, RecordIter, Records};
 
 use super::super::{InjectedBug, PlannedTopic};

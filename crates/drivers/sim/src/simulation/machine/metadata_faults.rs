@@ -4,8 +4,8 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_collections::OrdMap;
+use ottla_common::log::{DiskJob, DiskReport, LogId};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::{Disk as _, FileMode, MemDisk, Operation};
 
 use super::Machine;

@@ -27,6 +27,7 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{DiskJob, DiskReport, LogId, Verification};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::{CheckRules, Effect, SecurityChange};
 use ottla_engine::input::{ConnectionId, Input, RequestId};
@@ -34,7 +35,6 @@ use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, Verification};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};

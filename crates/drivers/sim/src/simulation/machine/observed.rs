@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use ottla_common::log::{DiskJob, DiskReport, LogId};
 use ottla_engine::config::Properties;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::{Disk as _, FileMode, MemDisk};
 
 use super::super::raw;

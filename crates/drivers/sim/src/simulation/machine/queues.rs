@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use ottla_common::log::DiskJob;
 use ottla_engine::Input;
-use ottla_protocol::log::DiskJob;
 use ottla_runtime::disk::{FlushGroup, LogQueue, Queued};
 
 use super::{Machine, Task};

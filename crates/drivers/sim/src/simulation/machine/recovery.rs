@@ -7,8 +7,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{LogId, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{Offset, Uuid};
-use ottla_protocol::log::{LogId, LogState, StorageError, StorageErrorKind};
 use ottla_storage::LogManager;
 
 use super::super::dump::{self, LogBeforeRestart, Unflushed};

@@ -5,11 +5,11 @@ use std::task::Waker;
 
 use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
+use ottla_common::log::{DiskJob, DiskReport, LogId, LogState, Ticket};
+use ottla_common::remote::{RemoteJob, RemoteReport};
 use ottla_engine::Input;
 use ottla_engine::config::NodeConfig;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState, Ticket};
-use ottla_protocol::remote::{RemoteJob, RemoteReport};
 use ottla_storage::LogManager;
 use ottla_storage::remote::{RemoteConfig, RemoteStorage};
 

@@ -6,20 +6,20 @@
 use std::sync::Arc;
 
 use ottla_access::acl::{Acls, Authorizer};
+use ottla_common::extension::access::DeniedAction;
+use ottla_common::extension::clients::{
+    self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription,
+};
+use ottla_common::extension::event::{self, Id, Part, Record, RecordKey};
+use ottla_common::extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
+use ottla_common::extension::traffic::ThroughputSample;
+use ottla_common::remote::{Completeness, RestorableTopic};
 use ottla_engine::Mono;
 use ottla_engine::effect::Denial;
 use ottla_engine::group::GroupReport;
 use ottla_engine::node::{Node, RemoteStatus, TieredPartition};
 use ottla_engine::share::SharePartitionStatus;
-use ottla_protocol::extension::access::DeniedAction;
-use ottla_protocol::extension::clients::{
-    self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription,
-};
-use ottla_protocol::extension::event::{self, Id, Part, Record, RecordKey};
-use ottla_protocol::extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
-use ottla_protocol::extension::traffic::ThroughputSample;
 use ottla_protocol::ids::{PartitionId, PartitionName, Timestamp, TopicId};
-use ottla_protocol::remote::{Completeness, RestorableTopic};
 use ottla_runtime::reports::ReportSource;
 
 use crate::history::SHARE_GROUP;

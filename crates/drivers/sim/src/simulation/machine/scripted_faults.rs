@@ -3,7 +3,7 @@
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
-use ottla_protocol::log::LogId;
+use ottla_common::log::LogId;
 use ottla_storage::{Disk as _, FileMode};
 
 use super::super::raw;

@@ -1,6 +1,6 @@
 //! Disk jobs that are slow or hang.
 
-use ottla_protocol::log::DiskJob;
+use ottla_common::log::DiskJob;
 use ottla_runtime::disk::{FlushGroup, require_verification};
 
 use super::{Machine, Task};

@@ -1,7 +1,7 @@
 //! Holds the batches that a machine has appended until its high watermark passes them.
 
 use ottla_collections::OrdMap;
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
+use ottla_common::log::{DiskJob, DiskReport, LogId, PendingBatch};
 
 #[derive(Debug)]
 pub(super) struct UncommittedBatches {

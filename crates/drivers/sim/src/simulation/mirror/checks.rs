@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use ottla_client_core::Target;
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{LogId, PendingBatch};
 use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_mirror::Failure;
-use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{FetchRequest, FindCoordinatorRequest, OffsetFetchRequest};
 use ottla_protocol::records::{BatchView, TransactionResult, batches};

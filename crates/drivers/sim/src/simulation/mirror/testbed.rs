@@ -9,10 +9,10 @@ use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use ottla_client_core::Target;
 use ottla_collections::OrdMap;
+use ottla_common::log::LogId;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::Properties;
 use ottla_protocol::ids::{PartitionId, TopicId};
-use ottla_protocol::log::LogId;
 use ottla_protocol::messages::ResponseBody;
 
 use super::super::executor::poll_until_idle;

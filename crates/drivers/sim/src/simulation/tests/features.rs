@@ -1,7 +1,7 @@
 //! Shows that the features of random seeds have an effect.
 
+use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::ApiKey;
 
 use super::{Plan, Simulation};

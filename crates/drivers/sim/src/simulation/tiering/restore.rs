@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{
+use ottla_common::log::{
     CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering, Verification,
 };
+use ottla_common::remote::{RemoteJob, RemoteOutcome};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::batches;
-use ottla_protocol::remote::{RemoteJob, RemoteOutcome};
 use ottla_storage::remote::{
     At, Backup, OpenTransactions, PartitionPlan, RemoteConfig, RemoteStorage, RestorePoint, SelectError,
 };

@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use ottla_common::log::{LogId, LogState};
+use ottla_common::remote::SegmentState;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, LogState};
 use ottla_protocol::records::batches;
-use ottla_protocol::remote::SegmentState;
 
 use super::super::{Anomaly, Machine, Simulation, dump};
 

@@ -4,8 +4,8 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ottla_common::log::{Omissions, StorageError};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{Omissions, StorageError};
 
 use crate::error::IoResultExt;
 use crate::files::bounds::IndexChecksum;

@@ -1,6 +1,6 @@
 //! Decodes the records of a batch for compaction.
 
-use ottla_protocol::log::StorageError;
+use ottla_common::log::StorageError;
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, Record, RecordIter};
 
 use crate::error::corrupt;

@@ -13,8 +13,8 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use ottla_common::log::{Omissions, StorageError};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{Omissions, StorageError};
 
 use super::Log;
 use super::output::Output;

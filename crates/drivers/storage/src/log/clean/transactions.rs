@@ -4,8 +4,8 @@
 //! whether a batch is aborted, before it reaches the transaction's marker.
 
 use ottla_collections::OrdMap;
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchHeader, TransactionResult};
 
 use super::range::SealedSegment;

@@ -21,8 +21,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_common::log::{DamagedRange, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DamagedRange, StorageError};
 use ottla_protocol::records::BatchHeader;
 
 use self::repair::is_made_up;

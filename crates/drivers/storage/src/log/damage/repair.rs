@@ -10,8 +10,8 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ottla_common::log::{LogRepair, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{LogRepair, StorageError};
 use ottla_protocol::records::{BatchHeader, HEADER_BYTES, batches, parse_header};
 
 use super::SaveCheckpoint;

@@ -18,8 +18,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{StorageError, StorageErrorKind};
 use ottla_protocol::records::BatchView;
 
 use self::pieces::Piece;

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;

@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;

@@ -1,8 +1,8 @@
 //! Loads the segments and their indexes, and finds the end of the last segment.
 
 use ottla_collections::OrdSet;
+use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::StorageError;
 use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::log::{LogId, StorageError};
-use ottla_protocol::remote::LogBackup;
-use ottla_protocol::remote::{BackupRound, MetadataBackup};
+use ottla_common::log::{LogId, StorageError};
+use ottla_common::remote::LogBackup;
+use ottla_common::remote::{BackupRound, MetadataBackup};
 
 use super::Backup;
 use super::catalog::{Catalog, LogKey, Metadata, Object, Stamp};

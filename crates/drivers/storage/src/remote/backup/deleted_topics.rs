@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_common::log::{DeletedTopic, LogId};
+use ottla_common::remote::{Completeness, RestorableTopic};
 use ottla_protocol::ids::{Timestamp, TopicId};
-use ottla_protocol::log::{DeletedTopic, LogId};
-use ottla_protocol::remote::{Completeness, RestorableTopic};
 
 use super::catalog::{Catalog, CatalogLog, TopicKey};
 use super::manifest::LogManifest;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ottla_protocol::log::{DeletedLog, DeletedPartition, DeletedTopic, LogId};
+use ottla_common::log::{DeletedLog, DeletedPartition, DeletedTopic, LogId};
+use ottla_common::remote::{BackupRound, Completeness, DeletedLogBackup, LastTransaction, LocalLog};
 use ottla_protocol::records::TransactionResult;
-use ottla_protocol::remote::{BackupRound, Completeness, DeletedLogBackup, LastTransaction, LocalLog};
 
 use super::catalog::{Catalog, TopicKey};
 use super::change::Change;

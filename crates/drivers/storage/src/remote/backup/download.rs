@@ -5,8 +5,8 @@ use std::ops::Range;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
+use ottla_common::log::StorageErrorKind;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::StorageErrorKind;
 use ottla_protocol::records::{BatchView, HEADER_BYTES, batches, parse_header};
 
 use super::Backup;

@@ -6,9 +6,9 @@
 
 use futures_util::{FutureExt as _, TryStreamExt as _};
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::remote::Remnant;
+use ottla_common::extension::remote::Remnant;
+use ottla_common::log::{LogId, StorageErrorKind};
 use ottla_protocol::ids::{Offset, PartitionId, TopicId};
-use ottla_protocol::log::{LogId, StorageErrorKind};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, batches};
 
 use super::Backup;

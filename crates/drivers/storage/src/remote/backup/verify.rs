@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_protocol::log::StorageErrorKind;
+use ottla_common::log::StorageErrorKind;
 
 use super::Backup;
 use super::catalog::{Catalog, Object};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::log::StorageErrorKind;
-use ottla_protocol::remote::LogBackup;
-use ottla_protocol::remote::{
+use ottla_common::log::StorageErrorKind;
+use ottla_common::remote::LogBackup;
+use ottla_common::remote::{
     BackupJob, BackupProgress, BackupRound, BackupStep, HistoryId, MetadataBackup, SegmentDeletion,
 };
 

@@ -13,8 +13,8 @@ use std::ops::{Range, RangeBounds};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_common::log::EpochCache;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::EpochCache;
 use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
 
 use self::cases::{Evidence, Verdict, ordinary_batch};

@@ -1,7 +1,7 @@
 //! The last records of deleted topics, and when they leave the store again.
 
-use ottla_protocol::log::LogConfig;
-use ottla_protocol::remote::{Completeness, LocalLog};
+use ottla_common::log::LogConfig;
+use ottla_common::remote::{Completeness, LocalLog};
 use ottla_storage::remote::At;
 
 use super::broker::{Broker, ROUND_MS};

@@ -8,10 +8,10 @@ mod retention;
 
 use std::collections::BTreeMap;
 
+use ottla_common::log::{LogClean, LogConfig, LogId};
+use ottla_common::remote::{BackupStep, HistoryId};
 use ottla_protocol::ids::{Timestamp, Uuid};
-use ottla_protocol::log::{LogClean, LogConfig, LogId};
 use ottla_protocol::records::crc32c;
-use ottla_protocol::remote::{BackupStep, HistoryId};
 use ottla_storage::remote::{At, SelectError};
 use proptest::collection::vec;
 use proptest::prelude::*;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use futures_util::TryStreamExt as _;
-use ottla_protocol::extension::remote::Remnant;
+use ottla_common::extension::remote::Remnant;
+use ottla_common::log::LogConfig;
+use ottla_common::remote::HistoryId;
 use ottla_protocol::ids::{Timestamp, Uuid};
-use ottla_protocol::log::LogConfig;
 use ottla_protocol::records::{BatchBuilder, Compression, batches};
-use ottla_protocol::remote::HistoryId;
 use ottla_storage::remote::{At, Backup, UsedIds};
 
 use super::broker::Broker;

@@ -1,7 +1,7 @@
 //! The prediction of what retention deletes from a restored log.
 
+use ottla_common::log::LogConfig;
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::log::LogConfig;
 use ottla_storage::remote::{At, Expiry};
 
 use super::broker::{Broker, ROUND_MS};

@@ -1,7 +1,7 @@
 //! Recovery compares a log with its `ottla.bounds`, and is safe without that file (ADR 0030).
 
+use ottla_common::log::{LogConfig, LogId, LogRepair};
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp};
-use ottla_protocol::log::{LogConfig, LogId, LogRepair};
 use ottla_protocol::records::BatchBuilder;
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};

@@ -1,7 +1,7 @@
 //! Truncation operations of the model.
 
+use ottla_common::log::{LogState, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogState, StorageError, StorageErrorKind};
 use ottla_storage::{CrashKind, FaultPlan};
 use proptest::prelude::*;
 

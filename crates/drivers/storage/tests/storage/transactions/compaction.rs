@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
-use ottla_protocol::log::StorageErrorKind;
+use ottla_common::log::StorageErrorKind;
 use ottla_protocol::records::empty_batch;
 use ottla_storage::{FaultPlan, Operation};
 

@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::log::LogScrub;
+use ottla_common::log::LogScrub;
 use ottla_storage::FileMode;
 
 use super::*;

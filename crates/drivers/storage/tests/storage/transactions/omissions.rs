@@ -1,6 +1,6 @@
 //! A log knows which tombstones and markers it lacks (ADR 0046).
 
-use ottla_protocol::log::{LogRepair, LogWrite, Omissions};
+use ottla_common::log::{LogRepair, LogWrite, Omissions};
 
 use super::*;
 use crate::clean::{CRASH_KINDS, RETENTION_MS};

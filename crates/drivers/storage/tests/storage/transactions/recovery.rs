@@ -2,7 +2,7 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::log::{StorageErrorKind, Verification};
+use ottla_common::log::{StorageErrorKind, Verification};
 use ottla_storage::{FaultPlan, FileMode};
 
 use super::*;

@@ -22,11 +22,11 @@ use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::Uuid;
-use ottla_protocol::log::{LogId, StorageError};
-use ottla_protocol::remote::{
+use ottla_common::log::{LogId, StorageError};
+use ottla_common::remote::{
     BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, MetadataBackup, RemoteJob, RemoteOutcome,
 };
+use ottla_protocol::ids::Uuid;
 use ottla_protocol::wire::EncodeError;
 use ottla_text::shell::Command;
 

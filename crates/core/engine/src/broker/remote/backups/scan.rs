@@ -4,10 +4,10 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_common::log::LogId;
+use ottla_common::remote::{BackupRequests, BackupRound, BackupTime, LogBackup, MetadataBackup};
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::LogId;
 use ottla_protocol::messages::MetadataRecord;
-use ottla_protocol::remote::{BackupRequests, BackupRound, BackupTime, LogBackup, MetadataBackup};
 use ottla_protocol::wire::EncodeError;
 
 use crate::config::{Properties, cluster_defaults};

@@ -5,8 +5,8 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::{MONITORED_GROUPS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::tags::{MONITORED_GROUPS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;
 use ottla_protocol::messages::list_groups_response::ListedGroup;

@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::config::topic::hold::Hold;
+use ottla_common::config::topic::hold::Hold;
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{Offset, TopicId};
-use ottla_protocol::log::LogId;
 
 /// A check for expired offsets in progress.
 #[derive(Debug, Default)]

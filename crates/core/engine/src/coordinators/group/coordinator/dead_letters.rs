@@ -6,9 +6,9 @@
 use alloc::sync::Arc;
 use core::ops::{Bound, Range};
 
-use ottla_protocol::extension::problem::{NodeProblem, WaitingDeadLetters};
+use ottla_common::extension::problem::{NodeProblem, WaitingDeadLetters};
+use ottla_common::log::LogId;
 use ottla_protocol::ids::{Offset, PartitionName};
-use ottla_protocol::log::LogId;
 
 use super::backlogs::Purpose;
 use super::checks::{Count, DeadLetterCounts};

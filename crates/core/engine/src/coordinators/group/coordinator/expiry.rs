@@ -11,10 +11,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::{Bound, Range};
 
+use ottla_common::log::LogId;
+use ottla_common::memory::Usage;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::LogId;
-use ottla_protocol::memory::Usage;
 
 use super::Groups;
 use super::backlogs::Purpose;

@@ -5,8 +5,8 @@
 
 use alloc::sync::Arc;
 
+use ottla_common::extension::loss::{KnownLoss, Loss};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::extension::loss::{KnownLoss, Loss};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::OffsetCommitRequest;

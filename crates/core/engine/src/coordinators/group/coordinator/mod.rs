@@ -43,9 +43,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
+use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
-use ottla_protocol::memory::StateKind;
 use ottla_protocol::messages::DeleteGroupsResponse;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 

@@ -3,9 +3,9 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::extension::positions::HeldTopic;
+use ottla_common::extension::positions::HeldTopic;
+use ottla_common::log::LogId;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::log::LogId;
 
 use super::group::Group;
 use super::{GroupCoordinator, Groups};

@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::extension::loss::KnownLoss;
+use ottla_common::extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};

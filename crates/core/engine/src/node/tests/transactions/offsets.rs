@@ -2,8 +2,8 @@
 
 use alloc::vec;
 
+use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,

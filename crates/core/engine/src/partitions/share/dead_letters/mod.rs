@@ -13,9 +13,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::extension::problem::{Awaited, ShareProblem};
+use ottla_common::extension::problem::{Awaited, ShareProblem};
+use ottla_common::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification};
 use ottla_protocol::messages::ResponseBody;
 
 use super::partition::DEAD_LETTER_ALARM_FAILURES;

@@ -7,8 +7,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::log::{DiskJob, DiskReport, LogId, StartupScan, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, StartupScan, StorageError, StorageErrorKind};
 use ottla_protocol::messages::api_versions_response::SupportedFeatureKey;
 use ottla_protocol::messages::{
     AddRaftVoterResponse, ApiVersionsResponse, MetadataRecord, RequestBody, ResponseBody, TopicRecord,

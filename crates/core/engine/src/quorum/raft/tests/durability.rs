@@ -1,8 +1,8 @@
 //! Tests that a member's messages depend only on state that survives a crash.
 
+use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::records::Records;
 

@@ -3,9 +3,9 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::log::{DiskJob, DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord};
 use ottla_protocol::records::Records;
 

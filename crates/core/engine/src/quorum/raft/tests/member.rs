@@ -5,8 +5,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::log::DiskJob;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
-use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord, voters_record};
 
 use super::disk::Disk;

@@ -4,9 +4,9 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_common::log::{DiskJob, SnapshotBytes};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, SnapshotBytes};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::records::Records;
 
