@@ -28,7 +28,6 @@ pub use ottla_client_core::{
     IsolationLevel, PartitionOffset, Partitioner, ProduceError, ProducerConfig, Record, SeekTo, ShareConsumerConfig,
     ShareRecord, Target, TopicPartition, TransactionError, TransactionState, requests,
 };
-pub use ottla_protocol as protocol;
 pub use ottla_protocol::ErrorCode;
 pub use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
 pub use ottla_protocol::records::{Compression, RecordHeader};
@@ -40,3 +39,9 @@ pub use self::error::{Error, Result};
 pub use self::producer::{Delivery, Producer, ProducerBuilder, RecordMetadata};
 pub use self::share::{CommitResults, ShareConsumer, ShareConsumerBuilder};
 pub use self::transport::{ConnectionError, ConnectionFailure, Connector, SecurityConfigError};
+
+/// The Kafka protocol, and what Ottla adds to it.
+pub mod protocol {
+    pub use ottla_common::*;
+    pub use ottla_protocol::*;
+}

@@ -3,11 +3,10 @@
 use std::path::Path;
 
 use bytes::Bytes;
-use ottla_common::log::ProducerTable;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::{
-    BatchView, Compression, ControlType, EndTxn, RecordIter, TargetCompression, TimestampType, ValidationRules,
-    batches, check, end_txn_coordinator_epoch, patch,
+    BatchView, Compression, ControlType, RecordIter, TargetCompression, TimestampType, ValidationRules, batches, check,
+    patch,
 };
 
 const CLIENTS: [&str; 4] = ["librdkafka", "kafka-python", "java", "franz-go"];
@@ -116,40 +115,6 @@ fn headers_round_trip() {
         patch(&mut written, Offset::ZERO, LeaderEpoch::new(0)).unwrap();
         assert!(bytes.starts_with(&written), "{name}");
     }
-}
-
-#[test]
-fn producer_table_tracks_transactions_and_markers() {
-    let bytes = stored("librdkafka-transaction");
-    let mut table = ProducerTable::default();
-    let mut ended = Vec::new();
-    for view in batches(&bytes) {
-        let view = view.unwrap();
-        view.check_crc().unwrap();
-        let summary = view.to_summary().unwrap();
-        let base_offset = view.header().base_offset;
-        assert!(summary.is_transactional);
-        if !summary.is_control {
-            table.check(&summary).unwrap();
-            table.apply(&summary, base_offset);
-            assert_eq!(table.first_open_transaction().map(|(first, _)| first), Some(base_offset));
-            continue;
-        }
-        let record = view.records().unwrap().next().unwrap().unwrap();
-        let producer = summary.producer.unwrap();
-        assert_eq!(producer.base_sequence, None);
-        let marker = EndTxn {
-            producer_id: producer.id,
-            producer_epoch: producer.epoch,
-            coordinator_epoch: end_txn_coordinator_epoch(record.value.unwrap()).unwrap(),
-            timestamp: record.timestamp,
-        };
-        table.check_marker(&marker).unwrap();
-        let first = table.apply_marker(&marker, base_offset).unwrap();
-        ended.push((first.get(), base_offset.get(), ControlType::from_key(record.key.unwrap()).unwrap()));
-    }
-    assert_eq!(ended, [(0, 2, ControlType::Commit), (3, 5, ControlType::Abort)]);
-    assert_eq!(table.first_open_transaction(), None);
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! Rebuilds producer state from an Apache Kafka log and compares it with Kafka's snapshots of that log.
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use ottla_common::log::{AppendedBatch, EpochCache, ProducerState, ProducerTable};
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
-use ottla_protocol::records::{BatchView, EndTxn, batches, end_txn_coordinator_epoch};
+use ottla_protocol::records::{BatchView, ControlType, EndTxn, batches, end_txn_coordinator_epoch};
 
 fn log_path() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../drivers/storage/testdata/kafka-log/log-0")
@@ -98,4 +99,39 @@ fn replayed_producer_state_matches_kafka_snapshots() {
     let epochs: Vec<_> = epochs.entries().iter().map(|(epoch, start)| format!("{epoch} {start}\n")).collect();
     let checkpoint = fs::read_to_string(log_path().join("leader-epoch-checkpoint")).unwrap();
     assert_eq!(checkpoint, format!("0\n{}\n{}", epochs.len(), epochs.concat()));
+}
+
+#[test]
+fn producer_table_tracks_transactions_and_markers() {
+    let path = "../protocol/testdata/records/librdkafka-transaction.batch";
+    let bytes = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap();
+    let mut table = ProducerTable::default();
+    let mut ended = Vec::new();
+    for view in batches(&bytes) {
+        let view = view.unwrap();
+        view.check_crc().unwrap();
+        let summary = view.to_summary().unwrap();
+        let base_offset = view.header().base_offset;
+        assert!(summary.is_transactional);
+        if !summary.is_control {
+            table.check(&summary).unwrap();
+            table.apply(&summary, base_offset);
+            assert_eq!(table.first_open_transaction().map(|(first, _)| first), Some(base_offset));
+            continue;
+        }
+        let record = view.records().unwrap().next().unwrap().unwrap();
+        let producer = summary.producer.unwrap();
+        assert_eq!(producer.base_sequence, None);
+        let marker = EndTxn {
+            producer_id: producer.id,
+            producer_epoch: producer.epoch,
+            coordinator_epoch: end_txn_coordinator_epoch(record.value.unwrap()).unwrap(),
+            timestamp: record.timestamp,
+        };
+        table.check_marker(&marker).unwrap();
+        let first = table.apply_marker(&marker, base_offset).unwrap();
+        ended.push((first.get(), base_offset.get(), ControlType::from_key(record.key.unwrap()).unwrap()));
+    }
+    assert_eq!(ended, [(0, 2, ControlType::Commit), (3, 5, ControlType::Abort)]);
+    assert_eq!(table.first_open_transaction(), None);
 }
