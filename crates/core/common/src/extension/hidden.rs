@@ -8,11 +8,9 @@ use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartiti
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{OffsetCommitRequest, ProduceRequest};
 
+pub use super::mirror::RESTORE_ID_PREFIX;
 use super::tags::PREVIOUS_END_TAG;
 use crate::log::LogId;
-
-/// The start of every restore's client id.
-pub const RESTORE_ID_PREFIX: &str = "ottla-restore:";
 
 /// Turns a `random` id into that of a topic which brings the topic `deleted` back. Its second half is the first half of
 /// the deleted id, so the metadata shows that the deletion has been undone, without a record or a config for that.

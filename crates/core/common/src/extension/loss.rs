@@ -7,12 +7,8 @@
 use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::messages::OffsetCommitValue;
-use ottla_protocol::wire::UnknownTags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::tags::{KNOWN_LOSS_TAG, LOSSES_TAG};
 
 /// The cluster config with the [`Loss::detected_at`] of the latest loss that an operator has seen.
 pub const LOSSES_ACKNOWLEDGED: &str = "ottla.losses.acknowledged.until";
@@ -72,36 +68,11 @@ pub struct PendingLoss {
 
 /// The latest loss that was known when a group's position was stored. The default is that none was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct KnownLoss(Option<LeaderEpoch>);
-
-impl KnownLoss {
-    /// Reads it from the fields of a position's record.
-    #[must_use]
-    pub fn read(fields: &UnknownTags) -> Self {
-        Self(KNOWN_LOSS_TAG.read(fields))
-    }
-
-    /// Returns the losses that an offset commit takes into account. Its leader epoch tells that exactly, also if the
-    /// commit arrived late, or was stored by a coordinator that knows no losses.
-    #[must_use]
-    pub fn of_commit(commit: &OffsetCommitValue) -> Self {
-        Self(LeaderEpoch::from_wire(commit.leader_epoch).or_else(|| Self::read(&commit.unknown_tagged_fields).0))
-    }
-
-    /// Returns the fields for a position's record.
-    #[must_use]
-    pub fn to_fields(self) -> UnknownTags {
-        let mut fields = UnknownTags::NONE;
-        if let Some(epoch) = self.0 {
-            KNOWN_LOSS_TAG.write(&epoch, &mut fields);
-        }
-        fields
-    }
-}
+pub struct KnownLoss(pub(super) Option<LeaderEpoch>);
 
 /// The losses of one partition. Nearly all partitions have none, which takes only a pointer.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Losses(Option<Arc<History>>);
+pub struct Losses(pub(super) Option<Arc<History>>);
 
 /// What [`Losses`] stores.
 ///
@@ -113,22 +84,6 @@ pub struct History {
 }
 
 impl Losses {
-    /// Returns the losses in the fields of a partition's metadata record, if it sets them.
-    #[must_use]
-    pub fn read(fields: &UnknownTags) -> Option<Self> {
-        Some(Self(Some(Arc::new(LOSSES_TAG.read(fields)?))))
-    }
-
-    /// Returns the fields for a partition's metadata record.
-    #[must_use]
-    pub fn to_fields(&self) -> UnknownTags {
-        let mut fields = UnknownTags::NONE;
-        if let Some(history) = &self.0 {
-            LOSSES_TAG.write(history, &mut fields);
-        }
-        fields
-    }
-
     /// Returns the losses whose offset is known, oldest first.
     #[must_use]
     pub fn reported(&self) -> &[Loss] {
@@ -203,6 +158,7 @@ fn merge_closest(losses: &mut Vec<Loss>) {
 
 #[cfg(test)]
 mod tests {
+    use ottla_protocol::wire::UnknownTags;
     use proptest::prelude::*;
 
     use super::*;

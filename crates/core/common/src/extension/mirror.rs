@@ -11,7 +11,8 @@ use ottla_protocol::ids::PartitionName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::hidden::RESTORE_ID_PREFIX;
+/// The start of every restore's client id.
+pub const RESTORE_ID_PREFIX: &str = "ottla-restore:";
 
 /// Follows [`RESTORE_ID_PREFIX`] in the ids of a mirror.
 const MIRROR_PREFIX: &str = "mirror:";

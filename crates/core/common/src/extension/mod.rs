@@ -7,6 +7,7 @@ pub mod access;
 pub mod balancer;
 pub mod clients;
 pub mod event;
+mod fields;
 pub mod forecast;
 pub mod hidden;
 pub(crate) mod hold;

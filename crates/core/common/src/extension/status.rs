@@ -5,11 +5,8 @@
 
 use std::fmt;
 
-use ottla_protocol::messages::BrokerHeartbeatRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::tags::CONDITION_TAG;
 
 /// How well a broker works, from the best to the worst.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -82,23 +79,6 @@ impl BrokerCondition {
     #[must_use]
     pub const fn is_outage(self) -> bool {
         matches!(self, Self::Stalled | Self::Down)
-    }
-
-    /// Reads what a broker says about itself in a [`CONDITION_TAG`]. A value from a later release counts as a stall.
-    #[must_use]
-    pub fn of_heartbeat(request: &BrokerHeartbeatRequest) -> Self {
-        let Some(name) = CONDITION_TAG.read(&request.unknown_tagged_fields) else {
-            return Self::Up;
-        };
-        let known = [Self::Suspect, Self::Full].into_iter().find(|condition| condition.name() == name);
-        known.unwrap_or(Self::Stalled)
-    }
-
-    /// Adds a broker's own condition to its heartbeat.
-    pub fn add_to_heartbeat(self, request: &mut BrokerHeartbeatRequest) {
-        if self != Self::Up {
-            CONDITION_TAG.write(&self.name().to_owned(), &mut request.unknown_tagged_fields);
-        }
     }
 }
 

@@ -25,6 +25,7 @@
 //! horizon bit nor `LogAppendTime`. A batch with a producer id must have a producer epoch. A transactional batch must
 //! have a producer id. That id may not be [foreign](is_foreign_producer), because a log does not track such sequences.
 
+mod copies;
 mod precheck;
 
 use bytes::Bytes;
@@ -41,6 +42,7 @@ use super::{
 use crate::ErrorCode;
 use crate::ids::Timestamp;
 
+pub use copies::check_copies;
 pub use precheck::PrecheckedBatch;
 
 /// The first Produce version that allows zstd batches (KIP-110).
@@ -408,7 +410,7 @@ fn from_scan_error(error: &ScanError) -> ValidationError {
     }
 }
 
-pub(super) fn invalid(reason: impl Into<String>) -> ValidationError {
+fn invalid(reason: impl Into<String>) -> ValidationError {
     validation_error(ErrorCode::InvalidRecord, reason)
 }
 

@@ -1,12 +1,12 @@
 //! A batch's metadata without its records, and the rules and results of batch validation.
 
 use std::fmt;
+use std::ops::Range;
 
 use bytes::Bytes;
 
-use super::CopiedBatch;
 use crate::ErrorCode;
-use crate::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use crate::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 
 /// How a batch's records are compressed (attribute bits 0-2).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -130,6 +130,15 @@ pub struct CheckedBatch {
     pub bytes: Bytes,
     /// The batch's summary.
     pub summary: BatchSummary,
+}
+
+/// A batch that has passed [`check_copies`](super::check_copies).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopiedBatch {
+    /// The offsets that it keeps.
+    pub offsets: Range<Offset>,
+    /// The batch.
+    pub batch: CheckedBatch,
 }
 
 /// The valid records for one partition of a Produce request.
