@@ -22,18 +22,23 @@ impl Running {
         Self::with_source_of(1, prepare)
     }
 
-    /// Returns the first move whose source has that many nodes, and that `prepare` accepts.
+    /// Returns the first move whose source has that many nodes, that `prepare` accepts, and that starts without a
+    /// problem. The workload's trims can overtake open transactions, which rightly fails a copy.
     fn with_source_of(nodes: usize, prepare: impl Fn(&mut Mirroring) -> bool) -> Self {
-        let mut moves = (0..100).map(|seed| Mirroring::new(seed, false));
-        let mut mirroring = moves
-            .find_map(|mut it| (it.testbed.clusters[SOURCE].machines.len() == nodes && prepare(&mut it)).then_some(it))
-            .unwrap();
-        mirroring.settings.throttle_bytes_per_second = None;
+        for mut mirroring in (0..100).map(|seed| Mirroring::new(seed, false)) {
+            if mirroring.testbed.clusters[SOURCE].machines.len() != nodes || !prepare(&mut mirroring) {
+                continue;
+            }
+            mirroring.settings.throttle_bytes_per_second = None;
 
-        let applications = mirroring.set_up().unwrap();
-        let mut running = Self { mirroring, applications };
-        running.wait(17);
-        running
+            let applications = mirroring.set_up().unwrap();
+            let mut running = Self { mirroring, applications };
+            running.wait(17);
+            if running.mirroring.status().unwrap().unwrap().problems.is_empty() {
+                return running;
+            }
+        }
+        panic!("no seed has such a move");
     }
 
     fn new() -> Self {
