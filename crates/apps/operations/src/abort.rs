@@ -12,7 +12,7 @@ use crate::transactions::{OpenTransaction, Transaction, TransactionStatus, find_
 /// The default of `transaction.max.timeout.ms`. A producer that has been idle for longer cannot be in a transaction.
 const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
-/// Checks that [`Admin::fence_producer`] would abort a transaction.
+/// Checks that [`fence_producer`](ottla_client::admin::AdminCalls::fence_producer) would abort a transaction.
 ///
 /// # Errors
 /// Fails unless the transaction is ongoing.

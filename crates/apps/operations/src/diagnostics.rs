@@ -33,7 +33,7 @@ pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
 /// Lists a group's recent rebalances, oldest first.
 ///
 /// # Errors
-/// NOT_COORDINATOR if the broker does not coordinate the group, and the errors of [`Admin::report`].
+/// NOT_COORDINATOR if the broker does not coordinate the group, and the errors of [`report`](ottla_client::admin::AdminCalls::report).
 pub async fn rebalances(admin: &Admin, coordinator: NodeId, group: &str) -> Result<Vec<Rebalance>> {
     read(admin, coordinator, &RebalancesRequest { group: group.to_owned() }).await
 }

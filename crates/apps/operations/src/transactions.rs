@@ -53,7 +53,7 @@ pub struct OpenTransaction {
     /// Whether a coordinator will end it. Serialized as `status` and `transactional_id`.
     #[serde(flatten, serialize_with = "serialize_status")]
     pub status: TransactionStatus,
-    /// What [`Admin::abort_hanging_transaction`] needs.
+    /// What [`abort_hanging_transaction`](ottla_client::admin::AdminCalls::abort_hanging_transaction) needs.
     #[serde(skip)]
     pub producer: ProducerState,
 }

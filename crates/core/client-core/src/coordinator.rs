@@ -5,14 +5,12 @@ use alloc::vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{ApiKey, FindCoordinatorRequest, ResponseBody};
+use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 use crate::config::Address;
 use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, CoordinatorType, Network, Peer, Response};
-
-/// The first FindCoordinator version that takes a list of keys (KIP-699).
-const FIRST_BATCHED_VERSION: i16 = 4;
+use crate::requests::find_coordinator;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Coordinator {
@@ -114,11 +112,8 @@ impl Coordinator {
         let Some(peer) = network.any_broker() else { return };
         self.is_requested = true;
 
-        let request = FindCoordinatorRequest { key_type: self.kind as i8, ..Default::default() };
-        network.send(Call::new(peer, ApiKey::FindCoordinator), context, |version| match version {
-            FIRST_BATCHED_VERSION.. => FindCoordinatorRequest { coordinator_keys: vec![key.into()], ..request },
-            _ => FindCoordinatorRequest { key: key.into(), ..request },
-        });
+        let build = |version| find_coordinator(self.kind, vec![key.into()], version);
+        network.send(Call::new(peer, ApiKey::FindCoordinator), context, build);
     }
 }
 

@@ -11,7 +11,8 @@
 //!
 //! - `producer` has the partitioner, the accumulator, the sender, idempotence and transactions.
 //! - `consumer` has both group protocols, the assignors, the fetcher and commits. `share` is the share consumer.
-//! - `admin` is the admin client. It shares `requests` and `description` with `ottla-lag`.
+//! - `admin` sends single requests, on which `ottla-admin` builds the typed calls. That crate shares `requests` and
+//!   `description` with `ottla-lag`.
 //! - `network` and `metadata` are below all of them.
 #![no_std]
 #![forbid(unsafe_code)]
@@ -49,6 +50,7 @@ pub use description::{DescribedGroups, GroupDescription, GroupListing, GroupType
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;
+pub use network::CoordinatorType;
 pub use ottla_protocol::fetch::IsolationLevel;
 pub use producer::{
     Acks, AppendError, Appended, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer,

@@ -20,18 +20,22 @@ use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{
     ApiKey, DescribeProducersRequest, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
-    FetchRequest, ListOffsetsRequest, ListOffsetsResponse, OffsetFetchRequest, OffsetFetchResponse,
+    FetchRequest, FindCoordinatorRequest, ListOffsetsRequest, ListOffsetsResponse, OffsetFetchRequest,
+    OffsetFetchResponse,
 };
 
 use crate::admin::VersionedRequest;
+use crate::network::CoordinatorType;
 use crate::topic::{TopicPartition, by_topic};
 
 /// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
 pub const LAST_OFFSETS_VERSION_WITH_NAMES: i16 = 9;
 /// The first OffsetFetch version with a list of groups (KIP-709).
-const FIRST_VERSION_WITH_GROUPS: i16 = 8;
+pub const FIRST_VERSION_WITH_GROUPS: i16 = 8;
+/// The first FindCoordinator version with a list of keys (KIP-699).
+const FIRST_VERSION_WITH_KEYS: i16 = 4;
 /// The last Fetch version that identifies topics by name.
-const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
+pub const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
 /// The size limit of a Fetch response. A broker returns the first batch even if it is larger (KIP-74).
 const FETCH_MAX_BYTES: i32 = 1024 * 1024;
 /// The default of `remote.fetch.max.wait.ms`.
@@ -50,6 +54,17 @@ pub struct ShareOffset {
     pub start_offset: Option<Offset>,
     /// The number of offsets that are not finished (KIP-1226). `None` without a start offset, and before Kafka 4.2.
     pub lag: Option<u64>,
+}
+
+/// Looks up the coordinators of all keys, or only of the first if `version` predates KIP-699.
+#[must_use]
+pub fn find_coordinator(kind: CoordinatorType, keys: Vec<String>, version: i16) -> FindCoordinatorRequest {
+    let request = FindCoordinatorRequest { key_type: kind as i8, ..Default::default() };
+    if version >= FIRST_VERSION_WITH_KEYS {
+        FindCoordinatorRequest { coordinator_keys: keys, ..request }
+    } else {
+        FindCoordinatorRequest { key: keys.into_iter().next().unwrap_or_default(), ..request }
+    }
 }
 
 /// Looks up an offset in each partition. A leader epoch stops a former leader from returning stale offsets (KIP-320).

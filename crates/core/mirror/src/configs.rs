@@ -1,13 +1,12 @@
 //! Decides which configs the copy of a topic gets.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
+use ottla_admin::{ConfigChanges, NewTopic};
 use ottla_common::config::topic::restore::RESTORE_ID;
 use ottla_common::config::{Owner, Scope};
 use ottla_common::extension::mirror::MirrorId;
+use ottla_protocol::ErrorCode;
 
-use crate::client::{Client, NewTopic, only};
+use crate::client::Client;
 use crate::error::Result;
 use crate::metadata::{Configs, TopicConfigs};
 use crate::settings::Settings;
@@ -56,10 +55,13 @@ pub(crate) struct Translation {
 impl Defaults {
     /// Lets the controller validate a topic without configs. That also checks the mirror's permissions.
     pub(crate) async fn read(destination: &Client<'_>, mirror: &str, settings: &Settings) -> Result<Self> {
-        let probe = new_topic(mirror, settings, 1, Configs::new());
-        let topics = BTreeMap::from([(Arc::from(MirrorId::new(mirror).state_topic()), probe)]);
-        let created = only(destination.validate_topics(&topics).await)?;
-        Ok(Self { replication_factor: created.replication_factor, configs: created.effective })
+        let probe = new_topic(mirror, settings, &MirrorId::new(mirror).state_topic(), 1, Configs::new());
+        let created = destination.side.own(destination.admin.validate_topic(probe).await)?;
+
+        // The controller describes the topic only to a user with DESCRIBE_CONFIGS.
+        let denied = destination.side.error(ErrorCode::TopicAuthorizationFailed);
+        let replication_factor = created.replication_factor.ok_or(denied)?;
+        Ok(Self { replication_factor, configs: TopicConfigs::from(created.configs).effective })
     }
 
     pub(crate) fn translate(&self, source: &TopicConfigs, settings: &Settings) -> Translation {
@@ -86,13 +88,24 @@ impl Defaults {
 }
 
 /// Returns a hidden topic of a mirror.
-pub(crate) fn new_topic(mirror: &str, settings: &Settings, partitions: usize, mut configs: Configs) -> NewTopic {
+pub(crate) fn new_topic(
+    mirror: &str,
+    settings: &Settings,
+    name: &str,
+    partitions: usize,
+    mut configs: Configs,
+) -> NewTopic {
     configs.insert(RESTORE_ID.to_owned(), MirrorId::new(mirror).to_string());
-    NewTopic { partitions, replication_factor: settings.replication_factor, configs }
+
+    let mut topic = NewTopic::new(name).partitions(partitions.try_into().unwrap_or(i32::MAX));
+    if let Some(factor) = settings.replication_factor {
+        topic = topic.replication_factor(factor);
+    }
+    configs.into_iter().fold(topic, |topic, (name, value)| topic.config(name, value))
 }
 
 /// Returns the changes that turn the configs `old` into `new`.
-pub(crate) fn changes(old: &Configs, new: &Configs) -> Vec<(String, Option<String>)> {
+pub(crate) fn changes(old: &Configs, new: &Configs) -> ConfigChanges {
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (name.clone(), None));
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
     removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect()

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use crate::environment::Environment;
 use crate::error::Result;
-use crate::promote::seal_and_publish;
+use crate::metadata::id_of;
+use crate::seal::seal_and_publish;
 use crate::state::Phase;
 use crate::state_topic::{Reader, Writer};
 
@@ -18,8 +19,8 @@ pub async fn hidden_topics(env: &dyn Environment, name: &str) -> Result<Vec<Arc<
         return Ok(Vec::new());
     }
 
-    let metadata = reader.client.retry(async || reader.own_metadata().await).await?;
-    Ok(metadata.topics.into_keys().filter(|topic| *topic != reader.topic()).collect())
+    let copies = reader.client.retry(async || reader.copies().await).await?;
+    Ok(copies.topics.iter().map(|copy| Arc::clone(&copy.name)).collect())
 }
 
 /// Fences the mirror's process, and deletes the hidden topics. The state goes last, so that the command can be repeated.
@@ -38,17 +39,17 @@ pub async fn delete(env: &dyn Environment, name: &str) -> Result<()> {
         Phase::Deleting => {}
     }
 
-    let mut topics = writer.retry(async || writer.reader.own_metadata().await).await?.topics;
-    let state_topic = topics.remove(&writer.reader.topic()).map(|topic| topic.id);
+    let metadata = writer.retry(async || writer.reader.own_metadata().await).await?;
+    let state_topic = metadata.topic_id(&writer.reader.topic());
+    let mut copies = Vec::from_iter(metadata.topics.iter().map(id_of).filter(|id| *id != state_topic));
     // A broker that lags may still list topics that a promotion has published.
     if state.phase == Phase::Promoted {
-        topics.clear();
+        copies.clear();
     }
-    let copies = topics.values().map(|topic| topic.id);
 
     let client = writer.client();
-    for ids in [Vec::from_iter(copies), Vec::from_iter(state_topic)] {
-        client.retry(async || client.delete_topics(&ids).await).await?;
+    for ids in [copies, vec![state_topic]] {
+        client.retry(async || client.side.own(client.admin.delete_topics_by_id(&ids).await)).await?;
     }
     Ok(())
 }

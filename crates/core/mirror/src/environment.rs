@@ -1,30 +1,18 @@
 //! What a driver provides.
 
-use std::time::Duration;
+use ottla_admin::Admin;
+use ottla_client_core::Now;
 
-use futures_util::future::LocalBoxFuture;
-use ottla_client_core::{Now, Target, VersionedRequest};
-use ottla_protocol::messages::ResponseBody;
-
-use crate::error::{Error, Result, Side};
+use crate::error::{Error, Side};
 use crate::status::Status;
 
 /// The clusters, the clock and the user of a mirror.
 pub trait Environment {
-    /// Sends a request once, in the highest common version. The error codes in the response are not inspected. The
-    /// caller limits the time, and may drop the future.
-    fn call(
-        &self,
-        to: &Endpoint,
-        target: Target,
-        request: VersionedRequest,
-    ) -> LocalBoxFuture<'_, Result<ResponseBody>>;
+    /// Returns a client for a cluster, which connects in the background.
+    fn connect(&self, to: &Endpoint) -> Admin;
 
     /// Returns the current time.
     fn now(&self) -> Now;
-
-    /// Completes after `duration`.
-    fn sleep(&self, duration: Duration) -> LocalBoxFuture<'_, ()>;
 
     /// Returns a random number, which tells processes apart that start at the same time.
     fn random(&self) -> u32;

@@ -1,5 +1,6 @@
 //! Why a command or a request has failed.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use ottla_common::extension::mirror::MirrorId;
@@ -81,15 +82,23 @@ impl Side {
         Error::Request { side: self, code, message: None }
     }
 
-    /// Converts an error code of a response.
-    pub(crate) fn check(self, code: i16) -> Result<()> {
-        self.check_with(code, None)
+    /// Attributes the error of a call to this cluster.
+    pub(crate) fn own<T>(self, result: ottla_admin::Result<T>) -> Result<T> {
+        result.map_err(|error| {
+            if let ottla_admin::Error::Broker { code, message } = error {
+                let message = message.map(|text| text.trim_end_matches('.').to_owned());
+                return Error::Request { side: self, code, message };
+            }
+
+            let closest =
+                if error.is_retriable() { ErrorCode::NetworkException } else { ErrorCode::SaslAuthenticationFailed };
+            Error::Request { side: self, code: error.code().unwrap_or(closest), message: Some(error.to_string()) }
+        })
     }
 
-    /// Converts an error code and an error message of a response.
-    pub(crate) fn check_with(self, code: i16, message: Option<&str>) -> Result<()> {
-        let message = message.filter(|text| !text.is_empty()).map(|text| text.trim_end_matches('.').to_owned());
-        ottla_protocol::error_code::check(code).map_err(|code| Error::Request { side: self, code, message })
+    /// Like [`Self::own`], for each item of a call.
+    pub(crate) fn own_each<K: Ord, V>(self, results: ottla_admin::Results<K, V>) -> BTreeMap<K, Result<V>> {
+        results.into_iter().map(|(item, result)| (item, self.own(result))).collect()
     }
 }
 

@@ -8,14 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_client_core::TopicPartition;
+use ottla_admin::hidden::{GroupKind, Writer};
+use ottla_admin::{Commit, Commits};
+use ottla_client_core::{GroupListing, TopicPartition};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_text::abbreviate;
 
-use crate::client::{CONCURRENT_REQUESTS, Client, Commits, ListedGroup, all};
+use crate::client::{Client, Results, all, only};
 use crate::error::{Error, Result};
-use crate::metadata::Metadata;
+use crate::metadata::{Lookups as _, Metadata, id_of};
 use crate::state::State;
 
 /// Unchanged offsets are committed again this often. A group without members expires, and looks unused to an operator.
@@ -28,9 +29,9 @@ const MAX_TRANSACTION_TIME: Duration = Duration::from_secs(900);
 pub(crate) struct Snapshot {
     pub(crate) read_at: Timestamp,
     /// The groups that have offsets in the mirror's topics, with only those offsets.
-    pub(crate) groups: BTreeMap<String, (ListedGroup, Commits)>,
+    pub(crate) groups: BTreeMap<String, (GroupListing, Commits)>,
     /// The source's metadata, with only the mirror's topics.
-    pub(crate) metadata: Metadata,
+    pub(crate) metadata: Arc<Metadata>,
     pub(crate) ends: BTreeMap<TopicPartition, Offset>,
 }
 
@@ -39,22 +40,24 @@ impl Snapshot {
     pub(crate) async fn read(source: &Client<'_>, state: &State, require_stable: bool) -> Result<Self> {
         let read_at = source.env.now().wall;
         let earlier = source.metadata().await?;
-        let mut listed = source.list_groups(&earlier).await?;
+        let mut listed = list_groups(source).await?;
         listed.retain(|group| state.settings.selects_group(&group.id));
 
-        // The transactions of other applications must not hold up the mirror.
-        let is_wanted = |name: &str| earlier.topics.get(name).is_none_or(|topic| state.covers(name, topic));
-        let reads = stream::iter(listed).map(async |group| {
-            let commits =
-                source.commits(&group, require_stable, is_wanted).await.map_err(|error| of_group(error, &group.id))?;
-            Ok((group.id.clone(), (group, commits)))
-        });
-        let mut groups: BTreeMap<_, _> = reads.buffered(CONCURRENT_REQUESTS).try_collect().await?;
+        let mut groups = BTreeMap::new();
+        for (group, commits) in read_positions(source, listed, require_stable).await {
+            // The transactions of other applications must not hold up the mirror.
+            let wanted = commits.and_then(|mut commits| {
+                commits.retain(|partition, _| earlier.topic(&partition.topic).is_none_or(|topic| state.covers(topic)));
+                all(commits)
+            });
+            let commits = wanted.map_err(|error| of_group(error, &group.id))?;
+            groups.insert(group.id.clone(), (group, commits));
+        }
 
         // An application may have created its output topic just before it committed.
         let mut metadata = source.metadata().await?;
         state.check_source(&metadata)?;
-        metadata.topics.retain(|name, topic| state.covers(name, topic));
+        Arc::make_mut(&mut metadata).topics.retain(|topic| state.covers(topic));
         let ends = all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)?;
 
         for (_, commits) in groups.values_mut() {
@@ -69,7 +72,7 @@ impl Snapshot {
     }
 
     pub(crate) fn topic_ids(&self) -> impl Iterator<Item = (&Arc<str>, TopicId)> {
-        self.metadata.topics.iter().map(|(name, topic)| (name, topic.id))
+        self.metadata.topics.iter().map(|topic| (&topic.name, id_of(topic)))
     }
 }
 
@@ -117,7 +120,7 @@ impl GroupCopier {
     pub(crate) async fn check_arrival(
         &mut self,
         destination: &Client<'_>,
-        copies: &Metadata,
+        copies: &Arc<Metadata>,
         state: &State,
         active: &BTreeSet<Arc<str>>,
     ) -> Arrival {
@@ -157,7 +160,7 @@ impl GroupCopier {
     pub(crate) async fn commit(
         &mut self,
         destination: &Client<'_>,
-        copies: &Metadata,
+        copies: &Arc<Metadata>,
         state: &mut State,
     ) -> Result<()> {
         let Some(snapshot) = self.pending.take() else { return Ok(()) };
@@ -166,25 +169,72 @@ impl GroupCopier {
             self.committed_since = destination.uptime();
         }
 
-        let changed = snapshot.groups.iter().filter(|(id, (_, commits))| self.committed.get(*id) != Some(commits));
-        let commits = stream::iter(changed).map(async |(id, (group, commits))| {
-            (id, commits, destination.commit(copies, id, group.kind, commits).await)
-        });
-        let results: Vec<_> = commits.buffered(CONCURRENT_REQUESTS).collect().await;
-
-        let mut outcome = Ok(());
-        for (id, commits, result) in results {
-            match result {
-                Ok(()) => _ = self.committed.insert(id.clone(), commits.clone()),
-                Err(error) => outcome = outcome.and(Err(of_group(error, id))),
+        let mut changed = BTreeMap::new();
+        for (id, (group, commits)) in &snapshot.groups {
+            if self.committed.get(id) != Some(commits) {
+                changed.insert(id.as_str(), (kind_of(group), commits));
             }
         }
-        outcome?;
+
+        let mut first_error = None;
+        for (id, result) in Writer::new(&destination.admin, copies).commit(&changed).await {
+            match destination.side.own(result) {
+                Ok(()) => _ = self.committed.insert(id.clone(), changed[&*id].1.clone()),
+                Err(error) => _ = first_error.get_or_insert(of_group(error, &id)),
+            }
+        }
+        if let Some(error) = first_error {
+            return Err(error);
+        }
 
         state.set_groups(snapshot.groups.into_keys().collect());
         state.groups_read_at = Some(snapshot.read_at);
         Ok(())
     }
+}
+
+/// Lists the groups that the client may describe. Fails unless every broker responds.
+pub(crate) async fn list_groups(client: &Client<'_>) -> Result<Vec<GroupListing>> {
+    let by_broker = client.side.own(client.admin.list_groups().await.and_then(all))?;
+    Ok(by_broker.into_values().flatten().collect())
+}
+
+pub(crate) async fn has_members(client: &Client<'_>, group: &GroupListing) -> Result<bool> {
+    if let Some(state) = &group.state {
+        return Ok(!["Empty", "Dead"].iter().any(|idle| state.eq_ignore_ascii_case(idle)));
+    }
+
+    let described = client.side.own(only(client.admin.describe_groups([group.id.clone()]).await))?;
+    Ok(!described.members.is_empty())
+}
+
+fn kind_of(group: &GroupListing) -> GroupKind {
+    if group.group_type.eq_ignore_ascii_case("share") { GroupKind::Share } else { GroupKind::Committing }
+}
+
+/// Returns the committed offsets of each group, or the start offsets of a share group.
+pub(crate) async fn read_positions(
+    client: &Client<'_>,
+    groups: Vec<GroupListing>,
+    require_stable: bool,
+) -> Vec<(GroupListing, Result<Results<Commit>>)> {
+    let ids = |kind| Vec::from_iter(groups.iter().filter(|group| kind_of(group) == kind).map(|group| group.id.clone()));
+    let mut positions = client.admin.list_commits(ids(GroupKind::Committing), require_stable).await;
+
+    for (id, offsets) in client.admin.list_share_group_offsets(ids(GroupKind::Share)).await {
+        let starts = offsets.map(|offsets| {
+            let starts = offsets.into_iter().filter_map(|(partition, offset)| {
+                let start = offset.map(|offset| offset.start_offset).transpose()?;
+                Some((partition, start.map(Commit::from).map_err(ottla_admin::Error::from)))
+            });
+            starts.collect()
+        });
+        positions.insert(id, starts);
+    }
+
+    // Two brokers may list a group whose coordinator is moving.
+    let listed = groups.into_iter().filter_map(|group| Some((positions.remove(&group.id)?, group)));
+    listed.map(|(commits, group)| (group, client.side.own(commits).map(|each| client.side.own_each(each)))).collect()
 }
 
 /// Adds the name of a group to the message of an error.

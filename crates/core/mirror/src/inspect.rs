@@ -21,7 +21,7 @@ pub async fn status(env: &dyn Environment, name: &str) -> Result<Status> {
 /// # Errors
 /// The metadata cannot be read.
 pub async fn list(env: &dyn Environment) -> Result<Vec<String>> {
-    let client = Client::destination(env);
-    let metadata = client.retry(async || client.metadata_with_hidden_topics().await).await?;
-    Ok(metadata.topics.keys().filter_map(|topic| Some(MirrorId::of_state_topic(topic)?.name.to_owned())).collect())
+    let metadata = Client::destination(env).metadata_with_hidden_topics().await?;
+    let mirrors = metadata.topics.iter().filter_map(|topic| MirrorId::of_state_topic(&topic.name));
+    Ok(mirrors.map(|mirror| mirror.name.to_owned()).collect())
 }

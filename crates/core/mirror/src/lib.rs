@@ -1,16 +1,17 @@
 //! Copies topics from any Kafka cluster into Ottla, with their offsets (ADR 0042).
 //!
 //! The source sees a consumer. The destination sees a restore, whose topics stay hidden until they are promoted. The
-//! functions here are `async`, but perform no I/O: they send requests and sleep through an [`Environment`], which is
+//! functions here are `async`, but perform no I/O: they use the admin clients of an [`Environment`], which is
 //! tokio in `ottla mirror`, and a virtual clock in the simulator.
 //!
 //! # Modules
 //!
 //! - `plan`, `run`, `inspect`, `verify`, `promote` and `delete` are the commands.
 //! - `copier` is the loop that `run` and `promote` share. It converts `batches`, and follows `configs` and `groups`.
+//!   `seal` ends its work.
 //! - `settings` selects what to copy. `state` is what a mirror remembers, `state_topic` stores that in a hidden topic,
 //!   and `status` summarizes it.
-//! - `client` has the requests, `metadata` what they return about topics, and `log` decodes a partition for comparisons.
+//! - `client` is the admin client of one side, `metadata` has lookups in its view, and `log` decodes a partition for comparisons.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
@@ -28,6 +29,7 @@ mod metadata;
 mod plan;
 mod promote;
 mod run;
+mod seal;
 mod settings;
 mod state;
 mod state_topic;

@@ -66,7 +66,7 @@ impl<'a> LogReader<'a> {
             let metadata = client.metadata_of_partitions(partitions).await?;
             let starts = all(client.log_starts(&metadata, partitions).await)?;
             let ends = all(client.high_watermarks(&metadata, partitions).await)?;
-            Ok((Arc::new(metadata), starts, ends))
+            Ok((metadata, starts, ends))
         };
         let (metadata, starts, ends) = client.retry(look_up).await?;
 
@@ -128,7 +128,7 @@ impl<'a> LogReader<'a> {
     /// Finds the leader, and the start of the log.
     async fn locate(&mut self) -> Result<()> {
         let partitions = slice::from_ref(&self.partition);
-        self.metadata = Arc::new(self.client.metadata_of_partitions(partitions).await?);
+        self.metadata = self.client.metadata_of_partitions(partitions).await?;
 
         let start = only(self.client.log_starts(&self.metadata, partitions).await)?;
         self.start = self.start.max(start);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
+use ottla_admin::hidden::find_foreign_broker;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::records::{BatchError, parse_header};
 use ottla_text::{abbreviate, matches_glob};
@@ -15,7 +15,7 @@ use crate::configs::{Defaults, is_compacted, keeps_less, new_topic, tombstone_re
 use crate::environment::Environment;
 use crate::error::{Error, Result};
 use crate::groups::Snapshot;
-use crate::metadata::{Configs, Metadata};
+use crate::metadata::{Configs, Lookups as _, Metadata, TopicConfigs};
 use crate::settings::Settings;
 use crate::state::{Failure, State, TopicState};
 use crate::state_topic::Reader;
@@ -115,18 +115,18 @@ pub async fn plan(env: &dyn Environment, name: &str, settings: &Settings) -> Res
         return Ok(plan);
     }
 
-    let copies = own.topics.keys().map(|name| (Arc::clone(name), TopicState::default())).collect();
+    let copies = own.topics.iter().map(|copy| (Arc::clone(&copy.name), TopicState::default())).collect();
     let state = State { settings: settings.clone(), topics: copies, ..State::default() };
     list_topics(&mut plan, &metadata, &state);
-    metadata.topics.retain(|name, topic| state.covers(name, topic));
+    Arc::make_mut(&mut metadata).topics.retain(|topic| state.covers(topic));
 
     let defaults = hidden.retry(async || Defaults::read(&hidden, name, settings).await).await?;
     plan.replication_factor = defaults.replication_factor;
     warn_of_fewer_replicas(&mut plan, &metadata, &own);
 
-    let all_topics = hidden.retry(async || hidden.metadata_with_hidden_topics().await).await?;
-    for name in metadata.topics.keys() {
-        if all_topics.topics.contains_key(name) && !own.topics.contains_key(name) {
+    let all_topics = hidden.metadata_with_hidden_topics().await?;
+    for name in metadata.topics.iter().map(|topic| &topic.name) {
+        if all_topics.topic(name).is_some() && own.topic(name).is_none() {
             plan.block(name, NAME_IS_TAKEN.to_owned());
         }
     }
@@ -148,9 +148,7 @@ async fn check_clusters(destination: &Client<'_>, source: &Metadata, own: &Metad
         blockers.push("the source and the destination are the same cluster".to_owned());
     }
 
-    // Apache Kafka would ignore the restore id, and give the records new offsets.
-    let are_foreign = join_all(own.brokers.iter().map(|broker| destination.is_foreign(*broker))).await;
-    if let Some((broker, _)) = own.brokers.iter().zip(are_foreign).find(|(_, is_foreign)| *is_foreign) {
+    if let Some(broker) = find_foreign_broker(&destination.admin, own).await {
         blockers.push(format!("broker {broker} of the destination does not run Ottla, so it cannot keep the offsets"));
     }
 
@@ -160,8 +158,9 @@ async fn check_clusters(destination: &Client<'_>, source: &Metadata, own: &Metad
 fn list_topics(plan: &mut Plan, source: &Metadata, state: &State) {
     let settings = &state.settings;
     let mut deselected = Vec::new();
-    for (name, topic) in &source.topics {
-        let verdict = match settings.exclusion(name, topic) {
+    for topic in &source.topics {
+        let name = &topic.name;
+        let verdict = match settings.exclusion(topic) {
             None => Verdict::Copy,
             Some(_) if state.topics.contains_key(name) => {
                 deselected.push(name);
@@ -172,7 +171,7 @@ fn list_topics(plan: &mut Plan, source: &Metadata, state: &State) {
 
         plan.topics.push(PlannedTopic {
             name: Arc::clone(name),
-            partitions: topic.leaders.len(),
+            partitions: topic.partitions.len(),
             offsets: None,
             verdict,
             configs: Configs::new(),
@@ -190,7 +189,7 @@ fn list_topics(plan: &mut Plan, source: &Metadata, state: &State) {
 
     // The source does not list what its user may not describe.
     for pattern in &settings.topics {
-        if !source.topics.keys().any(|name| matches_glob(name, pattern)) {
+        if !source.topics.iter().any(|topic| matches_glob(&topic.name, pattern)) {
             plan.blockers.push(format!("the source lists no topic {pattern}; check the name, and the user's ACLs"));
         }
     }
@@ -200,7 +199,7 @@ fn list_topics(plan: &mut Plan, source: &Metadata, state: &State) {
 }
 
 fn warn_of_fewer_replicas(plan: &mut Plan, source: &Metadata, destination: &Metadata) {
-    let most = source.topics.values().map(|topic| topic.replication_factor).max().unwrap_or(0);
+    let most = source.partitions().map(|(_, partition)| partition.replicas.len()).max().unwrap_or(0);
     let possible = most.min(destination.brokers.len());
     if usize::try_from(plan.replication_factor).is_ok_and(|planned| planned < possible) {
         plan.warnings.push(format!(
@@ -219,10 +218,11 @@ async fn check_configs(
     defaults: &Defaults,
     source: &Metadata,
 ) {
-    let mut topics = BTreeMap::new();
+    let mut topics = Vec::new();
     let mut originals = BTreeMap::new();
     let mut short_lived = Vec::new();
-    for (name, described) in Client::source(destination.env).describe_configs(source.topics.keys().cloned()).await {
+    let names = source.topics.iter().map(|topic| Arc::clone(&topic.name)).collect();
+    for (name, described) in Client::source(destination.env).describe_configs(names).await {
         let described = match described {
             Ok(described) => described,
             Err(error) => {
@@ -237,15 +237,15 @@ async fn check_configs(
 
         let translation = defaults.translate(&described, settings);
         let planned = plan.topic_mut(&name);
-        topics.insert(Arc::clone(&name), new_topic(mirror, settings, planned.partitions, translation.configs.clone()));
+        topics.push(new_topic(mirror, settings, &name, planned.partitions, translation.configs.clone()));
         originals.insert(name, described.effective);
         planned.configs = translation.configs;
         planned.skipped_configs = translation.skipped;
     }
 
     let mut shrinking = Vec::new();
-    for (name, result) in destination.validate_topics(&topics).await {
-        match result {
+    for (name, result) in destination.side.own_each(destination.admin.validate_topics(topics).await) {
+        match result.map(|copy| TopicConfigs::from(copy.configs)) {
             Ok(copy) if keeps_less(&copy.effective, &originals[&name]) => shrinking.push(name),
             Ok(_) => {}
             Err(error) => {

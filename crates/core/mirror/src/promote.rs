@@ -3,32 +3,25 @@
 //! Saving [`Phase::Promoting`] is the point of no return. Before it, an error leaves the mirror as it was, and a waiting
 //! process continues the copy. After it, any promotion finishes the work without the source.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use ottla_client_core::{Target, TopicPartition};
-use ottla_common::config::topic::restore::RESTORE_ID;
-use ottla_protocol::ErrorCode;
+use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::Offset;
 use ottla_text::{abbreviate, plural};
 
-use crate::batches::abort_and_pad;
-use crate::client::{Client, RETRY_BACKOFF, RETRY_TIMEOUT, all};
+use crate::client::{Client, RETRY_TIMEOUT, all};
 use crate::configs::Defaults;
 use crate::copier::Copier;
 use crate::environment::Environment;
-use crate::error::{Error, Result, Side};
-use crate::groups::Snapshot;
-use crate::metadata::Metadata;
+use crate::error::{Error, Result};
+use crate::groups::{Snapshot, has_members};
+use crate::metadata::{Lookups as _, Metadata, id_of};
+use crate::seal::seal_and_publish;
 use crate::state::{Phase, State};
 use crate::state_topic::{Reader, Writer};
 use crate::status::{Status, failures};
-
-/// How long a promotion waits for each broker to show the topics.
-const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
 
 /// The proof that the source's applications have stopped, with what they have left.
 #[derive(Debug, Clone)]
@@ -62,7 +55,7 @@ pub async fn await_standstill(
     let source = Client::source(env);
 
     let before = read_stable(&source, &state).await?;
-    env.sleep(period).await;
+    source.sleep(period).await;
     let after = read_stable(&source, &state).await?;
 
     let mut reasons = Vec::from_iter(failures(&state).map(|problem| problem.to_string()));
@@ -119,7 +112,7 @@ pub async fn force_promotion(env: &dyn Environment, name: &str) -> Result<Promot
             }
         };
 
-        state.topics.retain(|name, topic| copies.topics.get(name).is_some_and(|copy| copy.id == topic.copy_id));
+        state.topics.retain(|name, topic| copies.topic_id(name) == topic.copy_id);
         for (partition, end) in ends {
             if state.partition(&partition).is_some() {
                 state.partition_mut(&partition).advance_to(end);
@@ -141,7 +134,7 @@ async fn complete(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
     let client = copier.writer.client().clone();
     let commit = async || {
         copier.groups.set_final(expected.clone());
-        copier.groups.commit(&client, &copier.writer.copies().await?, &mut copier.state).await
+        copier.groups.commit(&client, &copier.writer.reader.copies().await?, &mut copier.state).await
     };
     client.retry(commit).await?;
 
@@ -197,7 +190,6 @@ async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
 
             state.phase = Phase::Promoted;
             writer.save(&mut state).await?;
-            await_publication(&writer).await;
         }
         Phase::Copying | Phase::Deleting => state.check_is_copying(writer.name())?,
     }
@@ -206,75 +198,10 @@ async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
     Ok(Promotion { status, aborted_transactions })
 }
 
-/// Makes the hidden copies usable, and returns the number of aborted transactions.
-///
-/// There may be such copies even in [`Phase::Promoted`], because a restore or a quorum recovery can leave metadata that
-/// is older than the state.
-pub(crate) async fn seal_and_publish(writer: &Writer<'_>, state: &State) -> Result<usize> {
-    let aborted_transactions = seal(writer, state).await?;
-    publish(writer).await?;
-    Ok(aborted_transactions)
-}
-
-/// Aborts the open transactions, which would block `read_committed` forever. Returns their number.
-///
-/// If the destination has lost the end of a copy, its offsets are not used again. A group may have committed them.
-async fn seal(writer: &Writer<'_>, state: &State) -> Result<usize> {
-    let aborted = RefCell::new(BTreeSet::new());
-    let attempt = async || {
-        let client = writer.client();
-        let copies = writer.copies().await?;
-        let partitions = copies.all_partitions();
-
-        let mut chunks = BTreeMap::new();
-        for (partition, (end, open)) in all(client.open_transactions(&copies, &partitions).await)? {
-            let min_end = state.partition(&partition).map_or(end, |state| state.max_end);
-            aborted.borrow_mut().extend(open.iter().map(|marker| (partition.clone(), marker.producer_id)));
-            chunks.insert(partition, abort_and_pad(end, &open, min_end));
-        }
-        all(client.append(&copies, &chunks, None).await)?;
-
-        // A late append of an earlier attempt may have taken the offset of a marker.
-        let stable = all(client.stable_offsets(&copies, &partitions).await)?;
-        let is_sealed = stable.iter().all(|(partition, offset)| *offset == chunks[partition].offsets.end);
-        if is_sealed { Ok(()) } else { Err(Side::Destination.error(ErrorCode::OffsetNotAvailable)) }
-    };
-
-    writer.retry(attempt).await?;
-    Ok(aborted.into_inner().len())
-}
-
-/// Setting a topic's restore id to its topic id removes it (ADR 0028).
-async fn publish(writer: &Writer<'_>) -> Result<()> {
-    let attempt = async || {
-        let copies = writer.copies().await?.topics.into_iter();
-        let changes = copies.map(|(name, copy)| (name, vec![(RESTORE_ID.to_owned(), Some(copy.id.to_string()))]));
-        all(writer.client().alter_configs(&changes.collect()).await).map(drop)
-    };
-    writer.retry(attempt).await
-}
-
-/// Waits briefly until no broker hides a topic. The publication is committed, so a slow broker is no failure.
-async fn await_publication(writer: &Writer<'_>) {
-    let client = writer.client();
-    let deadline = client.uptime() + PROPAGATION_LIMIT;
-    let brokers = client.metadata().await.map(|metadata| metadata.brokers).unwrap_or_default();
-
-    let polls = brokers.into_iter().map(async |broker| {
-        // Only the state topic stays hidden.
-        while client.metadata_of(Target::Broker(broker)).await.is_ok_and(|hidden| hidden.topics.len() > 1)
-            && client.uptime() < deadline
-        {
-            client.env.sleep(RETRY_BACKOFF).await;
-        }
-    });
-    join_all(polls).await;
-}
-
 /// Returns the hidden topics, and their ends after all earlier appends.
-async fn settled_copies(writer: &Writer<'_>) -> Result<(Metadata, BTreeMap<TopicPartition, Offset>)> {
+async fn settled_copies(writer: &Writer<'_>) -> Result<(Arc<Metadata>, BTreeMap<TopicPartition, Offset>)> {
     let attempt = async || {
-        let copies = writer.copies().await?;
+        let copies = writer.reader.copies().await?;
         let ends = all(writer.client().settled_ends(&copies, &copies.all_partitions()).await)?;
         Ok((copies, ends))
     };
@@ -326,7 +253,7 @@ async fn open_transactions(source: &Client<'_>, snapshot: &Snapshot) -> Result<O
 async fn active_groups(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {
     let mut active = Vec::new();
     for (id, (group, _)) in &snapshot.groups {
-        if source.has_members(group).await? {
+        if has_members(source, group).await? {
             active.push(id);
         }
     }
@@ -341,9 +268,10 @@ fn differences(
     source: &Snapshot,
 ) -> Vec<String> {
     let mut reasons = Vec::new();
-    for (name, copy) in &copies.topics {
-        let is_same_topic = state.topics.get(name).zip(source.metadata.topics.get(name));
-        if !is_same_topic.is_some_and(|(state, source)| state.copy_id == copy.id && state.source_id == source.id) {
+    for copy in &copies.topics {
+        let name = &copy.name;
+        let both = state.topics.get(name).zip(source.metadata.topic(name));
+        if !both.is_some_and(|(state, source)| state.copy_id == id_of(copy) && state.source_id == id_of(source)) {
             reasons.push(format!("the source no longer has {name}; delete its copy, or use --force to keep it"));
         }
     }

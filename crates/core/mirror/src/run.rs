@@ -95,7 +95,7 @@ async fn stand_by(reader: &Reader<'_>, name: &str, own_generation: i64) -> Resul
     let mut last_write = None;
     let mut misses = 0;
     loop {
-        client.env.sleep(STANDBY_INTERVAL).await;
+        client.sleep(STANDBY_INTERVAL).await;
         let (generation, (end, state)) = match async { Ok((reader.generation().await?, reader.read().await?)) }.await {
             Ok(found) => found,
             Err(Error::NotFound(_)) if misses == MISSES_OF_DELETED_MIRROR => return Err(Error::NotFound(name.into())),

@@ -36,7 +36,8 @@ pub struct Settings {
 
 impl Settings {
     /// Returns why a topic of the source is not copied.
-    pub(crate) fn exclusion(&self, name: &str, topic: &Topic) -> Option<&'static str> {
+    pub(crate) fn exclusion(&self, topic: &Topic) -> Option<&'static str> {
+        let name = &*topic.name;
         if topic.is_internal || name.starts_with("__") {
             return Some("it is internal");
         }
@@ -55,8 +56,7 @@ impl Settings {
     }
 
     pub(crate) fn selected_topics<'a>(&self, source: &'a Metadata) -> impl Iterator<Item = &'a Arc<str>> {
-        let selected = source.topics.iter().filter(|(name, topic)| self.exclusion(name, topic).is_none());
-        selected.map(|(name, _)| name)
+        source.topics.iter().filter(|topic| self.exclusion(topic).is_none()).map(|topic| &topic.name)
     }
 
     pub(crate) fn selects_group(&self, id: &str) -> bool {
@@ -82,18 +82,16 @@ fn matches_any(patterns: &[String], name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::ids::TopicId;
-
     use super::*;
 
     #[test]
     fn topics_of_tools_are_copied_only_if_a_pattern_starts_like_them() {
-        let topic = Topic { id: TopicId::ZERO, is_internal: false, replication_factor: 1, leaders: Vec::new() };
+        let topic = |name: &str| Topic { name: name.into(), id: None, is_internal: false, partitions: Vec::new() };
         let selected = |patterns: &[&str]| {
             let topics = patterns.iter().map(ToString::to_string).collect();
             let settings = Settings { topics, excluded_topics: vec!["*.old".into()], ..Settings::default() };
             let names = ["orders", "orders.old", "_schemas", "__consumer_offsets"].into_iter();
-            Vec::from_iter(names.filter(|name| settings.exclusion(name, &topic).is_none()))
+            Vec::from_iter(names.filter(|name| settings.exclusion(&topic(name)).is_none()))
         };
 
         assert_eq!(selected(&[]), ["orders"]);

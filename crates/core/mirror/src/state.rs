@@ -151,8 +151,8 @@ impl State {
     }
 
     /// Returns whether a topic of the source belongs to the mirror. One that has a copy does, whatever the settings are.
-    pub(crate) fn covers(&self, name: &str, topic: &Topic) -> bool {
-        self.topics.contains_key(name) || self.settings.exclusion(name, topic).is_none()
+    pub(crate) fn covers(&self, topic: &Topic) -> bool {
+        self.topics.contains_key(&topic.name) || self.settings.exclusion(topic).is_none()
     }
 
     /// Notes the groups whose offsets have just been copied.

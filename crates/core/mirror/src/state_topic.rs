@@ -44,15 +44,18 @@ pub(crate) struct Writer<'a> {
     /// Its client has this process's generation.
     pub(crate) reader: Reader<'a>,
     generation: i64,
-    metadata: Metadata,
+    metadata: Arc<Metadata>,
     /// `None` after a write whose outcome is unknown. The leader would take the next one for its duplicate.
     end: Option<Offset>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(env: &'a dyn Environment, name: &'a str) -> Self {
-        let id = MirrorId::new(name);
-        Self { client: Client::hidden(env, id), name, partition: TopicPartition::new(id.state_topic(), 0) }
+        Self::with_id(env, MirrorId::new(name))
+    }
+
+    fn with_id(env: &'a dyn Environment, id: MirrorId<'a>) -> Self {
+        Self { client: Client::hidden(env, id), name: id.name, partition: TopicPartition::new(id.state_topic(), 0) }
     }
 
     /// Creates the state topic, unless it exists, and waits for it.
@@ -60,9 +63,9 @@ impl<'a> Reader<'a> {
         // A state that goes back in a crash would make the copy useless.
         let configs = [("flush.messages", "1"), ("segment.bytes", "8388608"), ("remote.storage.enable", "false")];
         let configs = Configs::from(configs.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        let topics = BTreeMap::from([(self.topic(), new_topic(self.name, settings, 1, configs))]);
+        let topic = new_topic(self.name, settings, &self.topic(), 1, configs);
 
-        let create = async || match only(self.client.create_topics(&topics).await) {
+        let create = async || match self.client.side.own(self.client.admin.create_topic(topic.clone()).await) {
             Err(error) if error.code() != Some(ErrorCode::TopicAlreadyExists) => Err(error),
             Ok(_) | Err(_) => self.own_metadata().await.map(drop),
         };
@@ -71,7 +74,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the generation of the process that may write. A broker that lags may return an earlier one.
     pub(crate) async fn generation(&self) -> Result<i64> {
-        let configs = match only(self.client.describe_configs([self.topic()]).await) {
+        let configs = match only(self.client.describe_configs(vec![self.topic()]).await) {
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Configs::new(),
             result => result?.overrides,
         };
@@ -97,11 +100,18 @@ impl<'a> Reader<'a> {
 
     /// Returns the mirror's hidden topics. They include the state topic, so a broker that responds to a process has
     /// applied everything from before that process took over.
-    pub(crate) async fn own_metadata(&self) -> Result<Metadata> {
+    pub(crate) async fn own_metadata(&self) -> Result<Arc<Metadata>> {
         let metadata = self.client.metadata().await?;
-        if !metadata.topics.contains_key(&self.partition.topic) {
+        if metadata.topic(&self.partition.topic).is_none() {
             return Err(self.client.side.error(ErrorCode::UnknownTopicOrPartition));
         }
+        Ok(metadata)
+    }
+
+    /// Returns the hidden copies, without the state topic.
+    pub(crate) async fn copies(&self) -> Result<Arc<Metadata>> {
+        let mut metadata = self.own_metadata().await?;
+        Arc::make_mut(&mut metadata).topics.retain(|topic| topic.name != self.partition.topic);
         Ok(metadata)
     }
 
@@ -109,7 +119,7 @@ impl<'a> Reader<'a> {
         Arc::clone(&self.partition.topic)
     }
 
-    async fn state_before(&self, metadata: &Metadata, end: Offset) -> Result<State> {
+    async fn state_before(&self, metadata: &Arc<Metadata>, end: Offset) -> Result<State> {
         if end == Offset::ZERO {
             return Ok(State::default());
         }
@@ -144,17 +154,16 @@ impl<'a> Writer<'a> {
         name: &'a str,
         generation: i64,
     ) -> Result<(Self, State)> {
-        let client = Client::hidden(env, MirrorId { name, generation: Some(generation) });
-        let reader = Reader { client, ..Reader::new(env, name) };
+        let reader = Reader::with_id(env, MirrorId { name, generation: Some(generation) });
 
         let change = vec![(MIRROR_GENERATION.to_owned(), Some(generation.to_string()))];
         let changes = BTreeMap::from([(reader.topic(), change)]);
-        match reader.client.retry(async || only(reader.client.alter_configs(&changes).await)).await {
+        match reader.client.retry(async || only(reader.client.alter_configs(changes.clone()).await)).await {
             Err(error) if error.code() == Some(ErrorCode::InvalidConfig) => return Err(Error::Fenced),
             result => result?,
         }
 
-        let mut writer = Self { reader, generation, metadata: Metadata::default(), end: None };
+        let mut writer = Self { reader, generation, metadata: Arc::default(), end: None };
         let load = async || {
             let Reader { client, partition, .. } = &writer.reader;
             let metadata = writer.reader.own_metadata().await?;
@@ -174,13 +183,6 @@ impl<'a> Writer<'a> {
 
     pub(crate) const fn name(&self) -> &'a str {
         self.reader.name
-    }
-
-    /// Returns the hidden copies, without the state topic.
-    pub(crate) async fn copies(&self) -> Result<Metadata> {
-        let mut metadata = self.reader.own_metadata().await?;
-        metadata.topics.remove(&self.reader.partition.topic);
-        Ok(metadata)
     }
 
     /// Like [`Client::retry`], but fails at once if this process has been fenced.
@@ -219,7 +221,7 @@ impl<'a> Writer<'a> {
         if offset.get() % RECORDS_PER_TRIM == RECORDS_PER_TRIM - 1 {
             // A reader may just be fetching one of the last records. After a failure, the next trim deletes more.
             let start = Offset::new(offset.get() - RECORDS_PER_TRIM / 2);
-            self.client().trim(&self.metadata, &BTreeMap::from([(partition, start)])).await;
+            self.client().trim(&self.metadata, BTreeMap::from([(partition, start)])).await;
         }
 
         env.notify(Event::Progress(&status));

@@ -26,9 +26,22 @@ pub enum RestoreError {
     /// The log directories cannot be opened.
     #[error(transparent)]
     LogDirs(#[from] StartError),
+    /// A request to the running cluster has failed.
+    #[error("cannot {task}: {error}")]
+    Request {
+        /// What the restore was doing, such as "publish the topic".
+        task: String,
+        /// Why it has failed.
+        error: ottla_admin::Error,
+    },
     /// A file cannot be written.
     #[error("cannot write to the metadata log directory: {0}")]
     Io(#[from] std::io::Error),
+}
+
+/// Returns a function that adds the `task` to the error of a request.
+pub(crate) fn during(task: impl ToString) -> impl FnOnce(ottla_admin::Error) -> RestoreError {
+    move |error| RestoreError::Request { task: task.to_string(), error }
 }
 
 pub(crate) fn refuse<T>(reason: impl Into<String>) -> Result<T, RestoreError> {

@@ -10,7 +10,7 @@
 //! - `store` lists, chooses and deletes backups.
 //! - `plan` reads a restore point, and `run` writes the logs and the metadata of a node from it.
 //! - `retention` finds the records that would expire at once.
-//! - `topic` has the batches, configs and group offsets of one topic (ADR 0028).
+//! - `topic` restores one topic into a running cluster, through an admin client (ADR 0028).
 
 mod error;
 mod plan;

@@ -6,21 +6,16 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures_util::FutureExt as _;
-use futures_util::future::LocalBoxFuture;
-use ottla_client::admin::VersionedRequest;
-use ottla_client::{Admin, ErrorCode, Target};
+use ottla_client::admin::AdminCalls;
+use ottla_client::{Admin, ErrorCode};
 use ottla_mirror::{Endpoint, Environment, Event, Now, Phase, Problem, Side, Status};
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::messages::ResponseBody;
 
 use super::describe::{describe_lag, explain, overtaking_warning};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::progress::Progress;
 
-/// The clients for the destination that are kept. Each takeover needs one with a new id, and leaves another unused.
-const MAX_CLIENTS: usize = 4;
 /// Without a progress bar, the lag is printed at most this often.
 const NOTE_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -28,8 +23,6 @@ pub(super) struct Driver<'a> {
     cx: &'a Context,
     source: Option<Admin>,
     destination: Admin,
-    /// The clients with a mirror's id, the most recently used last.
-    hidden: RefCell<Vec<(String, Admin)>>,
     started_at: Instant,
     progress: RefCell<Option<Progress>>,
     compared: Cell<u64>,
@@ -51,7 +44,6 @@ impl<'a> Driver<'a> {
             cx,
             source,
             destination,
-            hidden: RefCell::default(),
             started_at: Instant::now(),
             progress: RefCell::default(),
             compared: Cell::new(0),
@@ -69,31 +61,6 @@ impl<'a> Driver<'a> {
 
     pub(super) fn hide_progress(&self) {
         self.progress.take();
-    }
-
-    fn admin(&self, endpoint: &Endpoint) -> ottla_client::Result<Admin> {
-        let client_id = match endpoint {
-            Endpoint::Source => {
-                return Ok(self.source.clone().expect("a command that reads the source has its client"));
-            }
-            Endpoint::Destination { client_id: None } => return Ok(self.destination.clone()),
-            Endpoint::Destination { client_id: Some(client_id) } => client_id,
-        };
-
-        let mut hidden = self.hidden.borrow_mut();
-        let admin = match hidden.iter().position(|(id, _)| id == client_id) {
-            Some(index) => hidden.remove(index).1,
-            None => {
-                let servers = self.cx.connection().expect("the command has connected").bootstrap();
-                self.destination.rebuild(servers).client_id(client_id).build()?
-            }
-        };
-
-        if hidden.len() == MAX_CLIENTS {
-            hidden.remove(0);
-        }
-        hidden.push((client_id.clone(), admin.clone()));
-        Ok(admin)
     }
 
     fn report_problems(&self, status: &Status) {
@@ -140,25 +107,21 @@ impl<'a> Driver<'a> {
 }
 
 impl Environment for Driver<'_> {
-    fn call(
-        &self,
-        to: &Endpoint,
-        target: Target,
-        request: VersionedRequest,
-    ) -> LocalBoxFuture<'_, ottla_mirror::Result<ResponseBody>> {
-        let side = to.side();
-        let admin = self.admin(to);
-        let call = async move { admin?.call_versioned(target, request).await };
-        call.map(move |result| result.map_err(|error| request_error(side, &error))).boxed_local()
+    fn connect(&self, to: &Endpoint) -> AdminCalls {
+        match to {
+            Endpoint::Source => self.source.as_deref().expect("a command that reads the source has its client").clone(),
+            Endpoint::Destination { client_id: None } => AdminCalls::clone(&self.destination),
+            Endpoint::Destination { client_id: Some(client_id) } => {
+                let servers = self.cx.connection().expect("the command has connected").bootstrap();
+                let admin = self.destination.rebuild(servers).client_id(client_id).build();
+                AdminCalls::clone(&admin.expect("the same settings have built a client before"))
+            }
+        }
     }
 
     fn now(&self) -> Now {
         let mono_us = self.started_at.elapsed().as_micros().try_into().unwrap_or(u64::MAX);
         Now { mono_us, wall: Timestamp::new(jiff::Timestamp::now().as_millisecond()) }
-    }
-
-    fn sleep(&self, duration: Duration) -> LocalBoxFuture<'_, ()> {
-        tokio::time::sleep(duration).boxed_local()
     }
 
     fn random(&self) -> u32 {
@@ -191,12 +154,6 @@ impl Environment for Driver<'_> {
     fn schema_problem(&self) -> Option<String> {
         self.schema_problem.borrow().clone()
     }
-}
-
-fn request_error(side: Side, error: &ottla_client::Error) -> ottla_mirror::Error {
-    let without_code =
-        if error.is_retriable() { ErrorCode::NetworkException } else { ErrorCode::SaslAuthenticationFailed };
-    ottla_mirror::Error::Request { side, code: error.code().unwrap_or(without_code), message: Some(error.to_string()) }
 }
 
 /// Returns what the operator can do about a rejected request.

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use ottla_client_core::{Admin, Client, Now, Target};
+use ottla_client_core::{Admin, Client, CoordinatorType, Now, Target, requests};
 use ottla_engine::metadata::ResourceType;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
@@ -16,7 +16,7 @@ use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
     AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
-    FindCoordinatorRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
 };
 
 use super::app::ClientApp;
@@ -76,10 +76,7 @@ impl ClientApp for AdminApp {
 
 /// Builds a request that makes the brokers create `__consumer_offsets`.
 pub(super) fn find_coordinator() -> RequestBody {
-    RequestBody::FindCoordinator(FindCoordinatorRequest {
-        coordinator_keys: vec!["any".to_owned()],
-        ..Default::default()
-    })
+    requests::find_coordinator(CoordinatorType::Group, vec!["any".to_owned()], i16::MAX).into()
 }
 
 pub(super) fn create_topic(spec: &TopicSpec, state: &State) -> RequestBody {

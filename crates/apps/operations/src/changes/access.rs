@@ -173,7 +173,7 @@ impl Approved<QuotaEdit> {
     /// Changes the quotas.
     ///
     /// # Errors
-    /// See [`Admin::alter_quotas`].
+    /// See [`alter_quotas`](ottla_client::admin::AdminCalls::alter_quotas).
     pub async fn apply(&self, admin: &Admin) -> Result<()> {
         admin.alter_quotas(&self.entity, &self.values).await
     }

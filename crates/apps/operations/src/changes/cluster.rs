@@ -153,7 +153,7 @@ impl Approved<FeatureEdit> {
     /// Changes the levels.
     ///
     /// # Errors
-    /// See [`Admin::update_features`].
+    /// See [`update_features`](ottla_client::admin::AdminCalls::update_features).
     pub async fn apply(self, admin: &Admin) -> ottla_client::Result<()> {
         admin.update_features(&self.updates, false).await
     }

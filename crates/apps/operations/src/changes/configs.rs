@@ -90,7 +90,7 @@ impl Approved<ConfigEdit> {
     /// Changes the configs.
     ///
     /// # Errors
-    /// See [`Admin::alter_configs`].
+    /// See [`alter_configs`](ottla_client::admin::AdminCalls::alter_configs).
     pub async fn apply(self, admin: &Admin) -> Result<()> {
         admin.alter_configs(&self.resource, &self.values).await
     }

@@ -56,7 +56,7 @@ impl Approved<TopicCreation> {
     /// Creates the topic.
     ///
     /// # Errors
-    /// See [`Admin::create_topic`].
+    /// See [`create_topic`](ottla_client::admin::AdminCalls::create_topic).
     pub async fn apply(self, admin: &Admin) -> Result<CreatedTopic> {
         admin.create_topic(self.0.topic).await
     }
@@ -88,7 +88,7 @@ impl Approved<PartitionAddition> {
     /// Adds the partitions.
     ///
     /// # Errors
-    /// See [`Admin::create_partitions`].
+    /// See [`create_partitions`](ottla_client::admin::AdminCalls::create_partitions).
     pub async fn apply(self, admin: &Admin) -> Result<()> {
         admin.create_partitions(&self.topic.name, self.total).await
     }

@@ -28,7 +28,7 @@ impl Approved<TransactionAbort> {
     /// Fences the producer.
     ///
     /// # Errors
-    /// See [`Admin::fence_producer`].
+    /// See [`fence_producer`](ottla_client::admin::AdminCalls::fence_producer).
     pub async fn apply(self, admin: &Admin) -> ottla_client::Result<()> {
         let Self(TransactionAbort(transaction)) = self;
         admin.fence_producer(&transaction.transactional_id).await
@@ -63,7 +63,7 @@ impl Approved<HangingAbort> {
     /// Writes the abort marker.
     ///
     /// # Errors
-    /// See [`Admin::abort_hanging_transaction`].
+    /// See [`abort_hanging_transaction`](ottla_client::admin::AdminCalls::abort_hanging_transaction).
     pub async fn apply(self, admin: &Admin) -> ottla_client::Result<()> {
         let Self(abort) = self;
         admin.abort_hanging_transaction(&abort.partition(), abort.0.producer).await

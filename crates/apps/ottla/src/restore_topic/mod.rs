@@ -1,36 +1,30 @@
 //! `ottla restore --topic`: brings one topic back into a running cluster (ADR 0028).
 
 mod choice;
-mod consumers;
-mod copy;
-mod definition;
 mod replace;
 mod report;
-mod target;
 
+use std::cell::RefCell;
 use std::io::{Write as _, stderr, stdout};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use clap::Args;
+use ottla_admin::hidden::find_foreign_broker;
 use ottla_cli::{ClientArgs, Clients, parse_setting};
-use ottla_client::admin::ConfigResource;
-use ottla_client::{Admin, ErrorCode, Target};
+use ottla_client::Admin;
+use ottla_client::admin::{ConfigResource, only};
 use ottla_common::extension::mirror::MirrorId;
-use ottla_common::extension::report::{ProblemsRequest, Report as _};
 use ottla_operations::restores::restore_id;
 use ottla_operations::shell::Command;
 use ottla_protocol::ids::TopicId;
-use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
+use ottla_restore::topic::{Completion, Definition, Notice, TopicRestore, unused_leader_epoch};
 use ottla_restore::{At, Backup};
 use ottla_server::config::{NodeConfig, REMOTE_STORAGE_URL};
 use ottla_server::restore::list_backups;
 
 use self::choice::{SHORT_TIMEOUT, Search, UPLOAD_TIMEOUT};
-use self::consumers::Consumers;
-use self::definition::Definition;
 use self::replace::Existing;
-use self::target::{HiddenTopic, only};
 use crate::expired::{self, ExpiredArgs, UNLIMITED};
 use crate::store::{self, StoreArgs};
 
@@ -92,10 +86,16 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     TopicRestore::check_name(topic)?;
     let Clients { admin: builder, .. } = args.client.connect().await.map_err(store::Reported)?;
     let admin = builder.clone().build()?;
-    check_brokers(&admin).await?;
+    let cluster = admin.describe_cluster().await?;
+    if let Some(broker) = find_foreign_broker(&admin.limited_to(BROKER_TIMEOUT), &cluster).await {
+        bail!(
+            "broker {broker} does not run Ottla, so it cannot keep the records' offsets. Restore a drill instead, and \
+             copy the records from there"
+        );
+    }
 
     let name = args.new_name.as_deref().unwrap_or(topic);
-    let cluster_id = admin.describe_cluster().await?.cluster_id.unwrap_or_default();
+    let cluster_id = cluster.cluster_id.unwrap_or_default();
     let config = store_config(from.store, &admin).await?;
     let backup = choose_backup(&cluster_id, from.store, &config).await?;
     let unfinished = restore_id(&admin, name).await?;
@@ -123,7 +123,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     let mut definition = match unfinished {
         Some(_) => Definition::of_unfinished(&restorer, name, &args.configs).await?,
         None => {
-            let leader_epoch = definition::unused_leader_epoch(&admin, &plan, name).await?;
+            let leader_epoch = unused_leader_epoch(&admin, &plan, name).await?;
             Definition::new(&restorer, &plan, name, &args.configs, args.replication_factor, leader_epoch).await?
         }
     };
@@ -151,7 +151,18 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     } else {
         definition.create(&restorer).await?;
     }
-    let id = complete(&admin, &restorer, name, &plan, &groups).await?;
+
+    let progress = RefCell::new(None);
+    let notify = &|notice: Notice<'_>| report::print_notice(name, notice, &progress);
+    let completion = Completion { admin: &admin, restorer: &restorer, name, plan: &plan, groups: &groups, notify };
+    let id = completion.run().await.map_err(|error| {
+        anyhow!(
+            "{error}. Clients cannot see the topic {name} until it is complete. Run the command again without --at to \
+             continue, or give up with `{}`. After that, --accept-loss leaves out damaged objects",
+            Command::new("topic delete").arg(name)
+        )
+    })?;
+    progress.take();
 
     if name == topic {
         writeln!(
@@ -161,61 +172,6 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
         )?;
     }
     Ok(writeln!(stdout(), "Restored the topic {name}, with the new id {id}.")?)
-}
-
-/// Fills and publishes the hidden topic `name`. Returns its id.
-async fn complete(
-    admin: &Admin,
-    restorer: &Admin,
-    name: &str,
-    plan: &TopicRestore,
-    groups: &[(Group, GroupOffsets)],
-) -> anyhow::Result<TopicId> {
-    let hidden = HiddenTopic::open(restorer, name).await.map_err(|error| {
-        anyhow!(
-            "cannot open the new topic {name}, which another client may have created: {error}. Run the command again"
-        )
-    })?;
-
-    let readers = groups.iter().map(|(group, _)| group.id.as_str()).collect();
-    let consumers = Consumers { admin, topic: name, readers, absent_since: Instant::now() };
-    if let Err(error) = copy::fill_and_publish(plan, groups, &hidden, consumers.await_release()).await {
-        // A concurrent command may have finished the same topic.
-        if !admin.describe_topic(name).await.is_ok_and(|topic| topic.id == Some(hidden.id)) {
-            bail!(
-                "{error:#}. Clients cannot see the topic {name} until it is complete. Run the command again without \
-                 --at to continue, or give up with `{}`. After that, --accept-loss leaves out damaged objects",
-                Command::new("topic delete").arg(name)
-            );
-        }
-    }
-
-    hidden.await_publication(admin).await;
-    if let Err(error) = consumers.await_assignment().await {
-        writeln!(stderr(), "Warning: {error}.")?;
-    }
-    Ok(hidden.id)
-}
-
-/// Apache Kafka would ignore `ottla.restore.id`, and serve the partial topic.
-async fn check_brokers(admin: &Admin) -> anyhow::Result<()> {
-    let admin = admin.limited_to(BROKER_TIMEOUT);
-    for broker in admin.brokers().await? {
-        // A broker that is down must not prevent a restore.
-        let Ok(response) = admin.call(Target::Broker(broker.id), ProblemsRequest.to_request()).await else {
-            continue;
-        };
-
-        if ProblemsRequest::read(&response) == Err(ErrorCode::UnsupportedVersion) {
-            bail!(
-                "broker {} does not run Ottla, so it cannot keep the records' offsets. Restore a drill instead, and \
-                 copy the records from there",
-                broker.id
-            );
-        }
-    }
-
-    Ok(())
 }
 
 /// What one run of the command plans from.

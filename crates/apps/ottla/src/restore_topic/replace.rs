@@ -2,22 +2,20 @@
 
 use std::fmt;
 use std::io::{Write as _, stdout};
+use std::time::Duration;
 
 use anyhow::{anyhow, bail, ensure};
-use ottla_client::{Admin, Error, ErrorCode, Result, Target};
+use ottla_client::{Admin, ErrorCode, Result};
 use ottla_operations::restores::restore_id;
 use ottla_operations::text::plural;
 use ottla_operations::topics;
 use ottla_operations::undo::Undo;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::DeleteTopicsRequest;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
-
-use super::definition::Definition;
-use super::target::{REQUEST_TIMEOUT_MS, RETRY_BACKOFF, describe_if_exists, retry};
+use ottla_restore::topic::{Definition, describe_if_exists};
 
 /// How often a client may re-create the topic between its deletion and the creation of the hidden one.
 const MAX_ATTEMPTS: usize = 20;
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The topic that has the target's name.
 pub(super) struct Existing<'a> {
@@ -52,20 +50,6 @@ impl<'a> Existing<'a> {
 
         Ok(())
     }
-
-    async fn delete(&self, admin: &Admin) -> Result<()> {
-        let topics = vec![DeleteTopicState { name: None, topic_id: self.id, ..Default::default() }];
-        let request = DeleteTopicsRequest { topics, timeout_ms: REQUEST_TIMEOUT_MS, ..Default::default() };
-        retry(admin, async || {
-            let mut response = admin.call(Target::Any, request.clone()).await?;
-            let result = response.responses.pop().ok_or(ErrorCode::UnknownServerError)?;
-            match Error::check(result.error_code, result.error_message.as_deref()) {
-                Err(error) if error.code() == Some(ErrorCode::UnknownTopicId) => Ok(()),
-                other => other,
-            }
-        })
-        .await
-    }
 }
 
 impl fmt::Display for Existing<'_> {
@@ -87,7 +71,8 @@ pub(super) async fn take_name(
     for _ in 0..MAX_ATTEMPTS {
         if let Some(existing) = Existing::find(admin, name).await? {
             existing.check(admin, is_confirmed).await?;
-            existing.delete(admin).await.map_err(|error| anyhow!("cannot delete {existing}: {error}"))?;
+            let deleted = admin.delete_topics_by_id(&[existing.id]).await;
+            deleted.map_err(|error| anyhow!("cannot delete {existing}: {error}"))?;
             writeln!(
                 stdout(),
                 "Deleted {existing}. To get its records, restore it with --topic-id {} --as NEW.",

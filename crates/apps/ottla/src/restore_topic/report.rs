@@ -1,16 +1,15 @@
 //! Prints the plan of a topic's restore, and its warnings.
 
+use std::cell::RefCell;
 use std::io::{self, Write, stderr, stdout};
 
-use ottla_cli::format_time;
+use ottla_cli::{Progress, format_time};
 use ottla_engine::config::topic::restore::RESTORE_ID;
 use ottla_operations::shell::Command;
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
-use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
+use ottla_restore::topic::{Definition, Group, GroupOffsets, Notice, TopicRestore};
 use ottla_restore::{Deletion, Loss};
-
-use super::definition::Definition;
 
 pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
     let mut out = stdout().lock();
@@ -111,12 +110,37 @@ pub(super) fn print_target(topic: &Definition<'_>, groups: &[(Group, GroupOffset
     writeln!(out)
 }
 
-pub(super) fn print_skipped(
-    topic: &str,
-    group: &Group,
-    offsets: &GroupOffsets,
-    error: &ottla_client::Error,
-) -> io::Result<()> {
+/// Prints a notice of the restore of `topic`. A closed output must not interrupt that restore.
+pub(super) fn print_notice(topic: &str, notice: Notice<'_>, progress: &RefCell<Option<Progress>>) {
+    let bar = progress.take();
+    if let Notice::Copied { done_bytes, total_bytes } = notice {
+        let bar = bar.unwrap_or_else(|| Progress::on_stderr("Restoring"));
+        bar.set_bytes(done_bytes, total_bytes);
+        progress.replace(Some(bar));
+        return;
+    }
+    drop(bar);
+
+    _ = match notice {
+        Notice::Copied { .. } => Ok(()),
+        Notice::AbortedTransactions(count) => {
+            writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(count, "open transaction"))
+        }
+        Notice::AwaitsGroups(ids) => {
+            writeln!(stderr(), "Waiting until these groups have given up their old positions: {ids}")
+        }
+        Notice::RemovedMembers { group, count } => {
+            writeln!(stderr(), "Made {} of the group {} rejoin.", plural(count, "member"), group.escape_debug())
+        }
+        Notice::KeptMember { group, error } => {
+            writeln!(stderr(), "Warning: cannot make a member of {} rejoin: {error}", group.escape_debug())
+        }
+        Notice::SkippedGroup { group, offsets, error } => print_skipped(topic, group, offsets, error),
+        Notice::Unassigned(error) => writeln!(stderr(), "Warning: {error}."),
+    };
+}
+
+fn print_skipped(topic: &str, group: &Group, offsets: &GroupOffsets, error: &ottla_client::Error) -> io::Result<()> {
     let mut out = stderr().lock();
     writeln!(out, "Warning: skipped the offsets of the group {}: {error}", group.id.escape_debug())?;
     writeln!(out, "To set them, stop its members, and run:")?;

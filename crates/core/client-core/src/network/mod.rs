@@ -36,8 +36,10 @@ use crate::random::Random;
 /// What a coordinator manages. The discriminant is the key type in FindCoordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i8)]
-pub(crate) enum CoordinatorType {
+pub enum CoordinatorType {
+    /// A group.
     Group = 0,
+    /// A transactional id.
     Transaction = 1,
 }
 

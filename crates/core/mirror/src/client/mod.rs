@@ -1,61 +1,64 @@
-//! The requests of a mirror. Each is sent once; the caller repeats a step with fresh metadata.
+//! The admin client of one side. It sends each request once; the caller repeats a step with fresh metadata.
 
-mod groups;
-mod metadata;
-mod partitions;
-mod topics;
+mod fetch;
 
-use std::collections::BTreeMap;
-use std::pin::pin;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{Either, join_all, select};
-use ottla_client_core::{Request, Target, TopicPartition, VersionedRequest};
-use ottla_common::extension::mirror::MirrorId;
+use ottla_admin::hidden::Writer;
+use ottla_admin::{Admin, ConfigChanges};
+pub(crate) use ottla_admin::{all, only};
+use ottla_client_core::{IsolationLevel, Target, TopicPartition};
+use ottla_common::extension::hidden::Chunk;
+use ottla_common::extension::mirror::{MirrorId, MirrorReport};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::fetch::OffsetSpec;
+use ottla_protocol::ids::Offset;
 
-pub(crate) use self::groups::{Commits, ListedGroup};
-pub(crate) use self::partitions::{FetchLimits, Fetched};
-pub(crate) use self::topics::NewTopic;
+pub(crate) use self::fetch::{FetchLimits, Fetched};
 use crate::environment::{Endpoint, Environment};
 use crate::error::{Error, Result, Side};
-use crate::metadata::Metadata;
+use crate::metadata::{Metadata, TopicConfigs};
 
 /// How long a request may take. Together with the requests before it, that must leave time for a mirror's next report.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long a broker may work on a request, in ms.
-const BROKER_TIMEOUT_MS: i32 = 5_000;
+/// How long a leader may wait for its followers to delete records. The copy waits too, and tries again later.
+const TRIM_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a step is repeated. That covers the failover of a broker or of the controller.
 pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(40);
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 /// The number of requests that are sent at a time, if each item needs its own.
 pub(crate) const CONCURRENT_REQUESTS: usize = 16;
 
-/// The outcome for each partition of a request.
-pub(crate) type Results<V> = BTreeMap<TopicPartition, Result<V>>;
+/// The outcome for each item of a request.
+pub(crate) type Results<V, K = TopicPartition> = BTreeMap<K, Result<V>>;
 
-/// Sends requests to one cluster, with one identity.
+/// Sends requests to one cluster, with one identity. Its errors name that cluster.
 #[derive(Clone)]
 pub(crate) struct Client<'a> {
     pub(crate) env: &'a dyn Environment,
-    endpoint: Endpoint,
+    pub(crate) admin: Admin,
     pub(crate) side: Side,
 }
 
 impl<'a> Client<'a> {
-    pub(crate) const fn source(env: &'a dyn Environment) -> Self {
-        Self { env, endpoint: Endpoint::Source, side: Side::Source }
+    pub(crate) fn source(env: &'a dyn Environment) -> Self {
+        Self::new(env, &Endpoint::Source)
     }
 
     /// Returns a client that sees the destination as applications do.
-    pub(crate) const fn destination(env: &'a dyn Environment) -> Self {
-        Self { env, endpoint: Endpoint::Destination { client_id: None }, side: Side::Destination }
+    pub(crate) fn destination(env: &'a dyn Environment) -> Self {
+        Self::new(env, &Endpoint::Destination { client_id: None })
     }
 
     /// Returns a client that sees only the hidden topics of a mirror.
     pub(crate) fn hidden(env: &'a dyn Environment, id: MirrorId<'_>) -> Self {
-        Self { env, endpoint: Endpoint::Destination { client_id: Some(id.to_string()) }, side: Side::Destination }
+        Self::new(env, &Endpoint::Destination { client_id: Some(id.to_string()) })
+    }
+
+    fn new(env: &'a dyn Environment, endpoint: &Endpoint) -> Self {
+        Self { env, admin: env.connect(endpoint).limited_to(REQUEST_TIMEOUT).without_retries(), side: endpoint.side() }
     }
 
     /// Returns the time since an arbitrary origin.
@@ -63,79 +66,95 @@ impl<'a> Client<'a> {
         Duration::from_micros(self.env.now().mono_us)
     }
 
+    pub(crate) async fn sleep(&self, duration: Duration) {
+        self.admin.environment().sleep(duration).await;
+    }
+
     /// Repeats `attempt` while it fails with a retriable error, for at most [`RETRY_TIMEOUT`].
-    pub(crate) async fn retry<T>(&self, mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-        let deadline = self.uptime() + RETRY_TIMEOUT;
-        loop {
-            match attempt().await {
-                Err(error) if error.is_retriable() && self.uptime() < deadline => self.env.sleep(RETRY_BACKOFF).await,
-                result => return result,
-            }
-        }
+    pub(crate) async fn retry<T>(&self, attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+        self.admin.repeat(RETRY_TIMEOUT, Error::is_retriable, attempt).await
     }
 
-    async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {
-        self.call_versioned::<R>(target, VersionedRequest::from(request)).await
+    /// Returns all topics that the client may describe.
+    pub(crate) async fn metadata(&self) -> Result<Arc<Metadata>> {
+        self.side.own(self.admin.metadata().await).map(Arc::new)
     }
 
-    async fn call_versioned<R: Request>(&self, target: Target, request: VersionedRequest) -> Result<R::Response> {
-        let response = pin!(self.env.call(&self.endpoint, target, request));
-        match select(response, self.env.sleep(REQUEST_TIMEOUT)).await {
-            Either::Left((body, _)) => R::response(body?).ok_or(self.side.error(ErrorCode::UnknownServerError)),
-            Either::Right(_) => Err(self.side.error(ErrorCode::RequestTimedOut)),
-        }
+    /// Returns the topics of these partitions, except those that do not exist.
+    pub(crate) async fn metadata_of_partitions(&self, partitions: &[TopicPartition]) -> Result<Arc<Metadata>> {
+        let names = BTreeSet::from_iter(partitions.iter().map(|partition| &*partition.topic));
+        let names = names.into_iter().map(str::to_owned).collect();
+        self.side.own(self.admin.metadata_of(Target::Any, Some(names)).await).map(Arc::new)
     }
 
-    /// Sends one request to each leader of the partitions, which keep their order. Every partition gets a result.
-    async fn on_leaders<V>(
+    /// Returns the topics of the destination, whoever hides them.
+    pub(crate) async fn metadata_with_hidden_topics(&self) -> Result<Metadata> {
+        self.retry(async || self.side.own(self.admin.metadata_with_hidden_topics().await)).await
+    }
+
+    pub(crate) async fn describe_configs(&self, topics: Vec<Arc<str>>) -> Results<TopicConfigs, Arc<str>> {
+        self.side.own_each(self.admin.describe_topic_configs(topics).await)
+    }
+
+    pub(crate) async fn alter_configs(&self, changes: BTreeMap<Arc<str>, ConfigChanges>) -> Results<(), Arc<str>> {
+        self.side.own_each(self.admin.alter_topic_configs(changes).await)
+    }
+
+    pub(crate) async fn log_starts(&self, metadata: &Arc<Metadata>, partitions: &[TopicPartition]) -> Results<Offset> {
+        self.offsets(metadata, partitions, OffsetSpec::Earliest, IsolationLevel::ReadUncommitted).await
+    }
+
+    pub(crate) async fn high_watermarks(
         &self,
-        metadata: &Metadata,
-        partitions: impl IntoIterator<Item = TopicPartition>,
-        send: impl AsyncFn(Target, &[TopicPartition]) -> Result<Results<V>>,
-    ) -> Results<V> {
-        let mut results = Results::new();
-        let mut by_leader = BTreeMap::<NodeId, Vec<TopicPartition>>::new();
-        for partition in partitions {
-            match metadata.leader(&partition) {
-                Some(leader) => by_leader.entry(leader.node).or_default().push(partition),
-                None => _ = results.insert(partition, Err(self.side.error(ErrorCode::LeaderNotAvailable))),
-            }
-        }
-
-        let requests = by_leader.iter().map(|(leader, partitions)| send(Target::Broker(*leader), partitions));
-        let responses = join_all(requests).await;
-
-        for (partitions, mut response) in by_leader.into_values().zip(responses) {
-            for partition in partitions {
-                let result = self.take_result(&mut response, &partition);
-                results.insert(partition, result);
-            }
-        }
-
-        results
+        metadata: &Arc<Metadata>,
+        partitions: &[TopicPartition],
+    ) -> Results<Offset> {
+        self.offsets(metadata, partitions, OffsetSpec::Latest, IsolationLevel::ReadUncommitted).await
     }
 
-    /// Returns the result of one item of a request.
-    fn take_result<K: Ord, V>(&self, response: &mut Result<BTreeMap<K, Result<V>>>, item: &K) -> Result<V> {
-        match response {
-            Ok(results) => results.remove(item).unwrap_or_else(|| Err(self.omitted())),
-            Err(error) => Err(error.clone()),
-        }
+    pub(crate) async fn stable_offsets(
+        &self,
+        metadata: &Arc<Metadata>,
+        partitions: &[TopicPartition],
+    ) -> Results<Offset> {
+        self.offsets(metadata, partitions, OffsetSpec::Latest, IsolationLevel::ReadCommitted).await
     }
 
-    /// Returns the error for an item that a response lacks.
-    fn omitted(&self) -> Error {
-        let message = Some("the response is incomplete".to_owned());
-        Error::Request { side: self.side, code: ErrorCode::RequestTimedOut, message }
+    pub(crate) async fn offsets(
+        &self,
+        metadata: &Arc<Metadata>,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+        isolation: IsolationLevel,
+    ) -> Results<Offset> {
+        let specs = partitions.iter().map(|partition| (partition.clone(), spec));
+        let listed = self.admin.knowing(metadata).list_offsets(specs, isolation).await;
+
+        let require = |offset: Option<Offset>| offset.ok_or(self.side.error(ErrorCode::OffsetNotAvailable));
+        listed.into_iter().map(|(partition, offset)| (partition, self.side.own(offset).and_then(require))).collect()
     }
-}
 
-/// Returns all values, or the first error.
-pub(crate) fn all<K: Ord, V>(results: BTreeMap<K, Result<V>>) -> Result<BTreeMap<K, V>> {
-    results.into_iter().map(|(key, result)| Ok((key, result?))).collect()
-}
+    /// See [`Writer::append`].
+    pub(crate) async fn append(
+        &self,
+        topics: &Arc<Metadata>,
+        chunks: &BTreeMap<TopicPartition, Chunk>,
+        report: Option<&MirrorReport>,
+    ) -> Results<Offset> {
+        self.side.own_each(Writer::new(&self.admin, topics).append(chunks, report).await)
+    }
 
-/// Returns the result of a request with one item.
-pub(crate) fn only<K: Ord, V>(results: BTreeMap<K, Result<V>>) -> Result<V> {
-    results.into_values().next().expect("each item of a request gets a result")
+    /// See [`Writer::settled_ends`].
+    pub(crate) async fn settled_ends(&self, topics: &Arc<Metadata>, partitions: &[TopicPartition]) -> Results<Offset> {
+        self.side.own_each(Writer::new(&self.admin, topics).settled_ends(partitions).await)
+    }
+
+    /// See [`Writer::trim`].
+    pub(crate) async fn trim(
+        &self,
+        topics: &Arc<Metadata>,
+        starts: BTreeMap<TopicPartition, Offset>,
+    ) -> Results<Offset> {
+        self.side.own_each(Writer::new(&self.admin.limited_to(TRIM_TIMEOUT), topics).trim(starts).await)
+    }
 }

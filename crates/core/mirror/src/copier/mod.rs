@@ -47,9 +47,9 @@ pub(crate) struct Copier<'a> {
     source: Client<'a>,
     defaults: Defaults,
     /// The source's topics. `None` while its metadata cannot be read.
-    source_view: Option<Metadata>,
+    source_view: Option<Arc<Metadata>>,
     /// The hidden topics.
-    pub(crate) copies: Metadata,
+    pub(crate) copies: Arc<Metadata>,
     /// The topics that exist on both sides and have not failed.
     active: BTreeSet<Arc<str>>,
     /// The topics whose configs this process has copied.
@@ -107,7 +107,7 @@ impl<'a> Copier<'a> {
             state,
             defaults,
             source_view: None,
-            copies: Metadata::default(),
+            copies: Arc::default(),
             active: BTreeSet::new(),
             configured: BTreeSet::new(),
             replaced: BTreeSet::new(),
@@ -144,7 +144,7 @@ impl<'a> Copier<'a> {
             self.trim().await;
         }
         if !is_busy {
-            self.source.env.sleep(RETRY_BACKOFF).await;
+            self.source.sleep(RETRY_BACKOFF).await;
         }
 
         Ok(())

@@ -3,6 +3,7 @@
 //! An out-of-range error would not show a truncation, because the source's log may have grown back.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client_core::TopicPartition;
@@ -16,7 +17,7 @@ use crate::batches::is_thinned;
 use crate::client::{CONCURRENT_REQUESTS, FetchLimits};
 use crate::error::{Result, Side};
 use crate::log::LogReader;
-use crate::metadata::Metadata;
+use crate::metadata::{Lookups as _, Metadata};
 use crate::state::Failure;
 
 /// What is known about the source's log before the end of the copy.
@@ -62,7 +63,7 @@ impl Copier<'_> {
 
     /// Checks each partition that has another leader than at its last check.
     pub(super) async fn check_positions(&mut self) {
-        let Some(source) = self.source_view.take() else { return };
+        let Some(source) = self.source_view.clone() else { return };
 
         let mut unchecked = Vec::new();
         for (partition, cursor) in &self.cursors {
@@ -85,18 +86,16 @@ impl Copier<'_> {
                 Err(error) => _ = self.note::<()>(Task::Fetch(partition), Err(error)),
             }
         }
-
-        self.source_view = Some(source);
     }
 
     /// Asks the source where the epoch of the last copied batch ends, as a follower does (KIP-320).
-    async fn compare_epochs(&self, source: &Metadata, partitions: Vec<TopicPartition>) -> Outcomes {
+    async fn compare_epochs(&self, source: &Arc<Metadata>, partitions: Vec<TopicPartition>) -> Outcomes {
         let mut outcomes = Outcomes::new();
         let mut epochs = BTreeMap::new();
         for partition in partitions {
             let copied =
                 self.state.partition(&partition).and_then(|state| state.epoch_before(self.cursors[&partition].next));
-            let has_id = !source.log(&partition).topic_id.is_zero();
+            let has_id = !source.topic_id(&partition.topic).is_zero();
 
             let outcome = match source.leader(&partition).map(|leader| leader.epoch.zip(copied)) {
                 None => Err(Side::Source.error(ErrorCode::LeaderNotAvailable)),
@@ -129,10 +128,10 @@ impl Copier<'_> {
 
     /// Fetches the last copied batch again where epochs do not decide. Without topic ids they never do, because a new
     /// topic has the same ones.
-    async fn compare_last_batches(&self, source: &Metadata, outcomes: &mut Outcomes) {
+    async fn compare_last_batches(&self, source: &Arc<Metadata>, outcomes: &mut Outcomes) {
         let mut undecided = Vec::new();
         for (partition, outcome) in &*outcomes {
-            let has_id = !source.log(partition).topic_id.is_zero();
+            let has_id = !source.topic_id(&partition.topic).is_zero();
             let is_undecided =
                 *outcome == Ok(Continuity::Unknown) || (*outcome == Ok(Continuity::Continues) && !has_id);
             if is_undecided && let Some(last) = self.state.partition(partition).and_then(|state| state.last_batch) {
@@ -149,7 +148,7 @@ impl Copier<'_> {
 
     async fn compare_last_batch(
         &self,
-        source: &Metadata,
+        source: &Arc<Metadata>,
         partition: &TopicPartition,
         (offset, crc): (Offset, u32),
         has_id: bool,

@@ -1,6 +1,7 @@
 //! Fetches records from the source, and appends them to the copies.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join;
@@ -14,7 +15,8 @@ use super::{Copier, Cursor};
 use crate::batches::{Converted, Unusable, abort_and_pad, convert};
 use crate::client::{FetchLimits, Fetched, Results, only};
 use crate::error::{Error, Result};
-use crate::metadata::Metadata;
+use crate::metadata::{Lookups as _, Metadata};
+use crate::seal::open_transactions;
 use crate::state::Failure;
 
 /// How much a round fetches from all brokers together.
@@ -31,10 +33,7 @@ const THROTTLED_ROUNDS_PER_SECOND: u64 = 4;
 impl Copier<'_> {
     /// Appends the first chunk of each queue, and fetches the next ones meanwhile. Returns whether records have moved.
     pub(super) async fn transfer(&mut self) -> Result<bool> {
-        let source = self.source_view.take();
-        let no_source = Metadata::default();
-        let view = source.as_ref().unwrap_or(&no_source);
-
+        let view = &self.source_view.clone().unwrap_or_default();
         let positions = self.fetch_positions(view);
         let chunks = self.next_chunks();
 
@@ -48,7 +47,6 @@ impl Copier<'_> {
         let fetched_bytes = self.on_fetched(view, fetched, sent_at).await;
         self.throttle(fetched_bytes);
 
-        self.source_view = source;
         Ok(has_appended || fetched_bytes > 0)
     }
 
@@ -65,7 +63,7 @@ impl Copier<'_> {
             }
         }
 
-        for (partition, result) in self.writer.client().trim(&self.copies, &starts).await {
+        for (partition, result) in self.writer.client().trim(&self.copies, starts.clone()).await {
             if self.note(Task::Trim(partition.clone()), result).is_some() {
                 self.cursor_mut(&partition).trimmed_to = starts[&partition];
             }
@@ -132,7 +130,7 @@ impl Copier<'_> {
 
     /// The operator may have replaced a copy while the source could not be read.
     fn is_same_copy(&self, partition: &TopicPartition) -> bool {
-        self.state.topics[&partition.topic].copy_id == self.copies.log(partition).topic_id
+        self.state.topics[&partition.topic].copy_id == self.copies.topic_id(&partition.topic)
     }
 
     /// Returns whether any append has succeeded.
@@ -160,7 +158,7 @@ impl Copier<'_> {
     }
 
     /// Returns the number of fetched bytes.
-    async fn on_fetched(&mut self, source: &Metadata, results: Results<Fetched>, sent_at: Timestamp) -> usize {
+    async fn on_fetched(&mut self, source: &Arc<Metadata>, results: Results<Fetched>, sent_at: Timestamp) -> usize {
         let mut fetched_bytes = 0;
         let mut out_of_range = Vec::new();
         for (partition, result) in results {
@@ -188,7 +186,7 @@ impl Copier<'_> {
     }
 
     /// Finds out on which side of the source's log the copies end.
-    async fn locate(&mut self, source: &Metadata, partitions: &[TopicPartition]) {
+    async fn locate(&mut self, source: &Arc<Metadata>, partitions: &[TopicPartition]) {
         let starts = self.source.log_starts(source, partitions).await;
         let ends = self.source.high_watermarks(source, partitions).await;
 
@@ -300,7 +298,7 @@ impl Copier<'_> {
         let next = self.cursors[partition].next;
         let mut open = Vec::new();
         if Offset::ZERO < next && next < gap_end {
-            let found = self.writer.client().open_transactions(&self.copies, std::slice::from_ref(partition)).await;
+            let found = open_transactions(self.writer.client(), &self.copies, std::slice::from_ref(partition)).await;
             open = only(found)?.1;
         }
 
@@ -364,16 +362,21 @@ impl Cursor {
 
 #[cfg(test)]
 mod tests {
-    use ottla_protocol::ids::{NodeId, TopicId};
+    use ottla_admin::PartitionDescription;
+    use ottla_protocol::ids::{NodeId, PartitionId};
 
     use super::*;
-    use crate::metadata::{Leader, Topic};
+    use crate::metadata::Topic;
 
     #[test]
     fn what_has_queued_up_is_appended_in_requests_of_a_bounded_size() {
-        let leaders = [1, 1, 1, 1, 2].map(|node| Some(Leader { node: NodeId::new(node), epoch: None }));
-        let topic = Topic { id: TopicId::ZERO, is_internal: false, replication_factor: 1, leaders: leaders.into() };
-        let copies = Metadata { topics: BTreeMap::from([("orders".into(), topic)]), ..Metadata::default() };
+        let partitions = (0..).zip([1, 1, 1, 1, 2]).map(|(index, node)| PartitionDescription {
+            id: PartitionId::new(index),
+            leader: Some(NodeId::new(node)),
+            ..Default::default()
+        });
+        let topic = Topic { name: "orders".into(), id: None, is_internal: false, partitions: partitions.collect() };
+        let copies = Metadata { topics: vec![topic], ..Metadata::default() };
 
         let chunks = [6, 6, 3, 2, 20].map(|mib| Chunk { batches: vec![0; mib << 20].into(), ..Chunk::default() });
         let taken = fit_into_requests(copies.all_partitions().iter().zip(&chunks), &copies);

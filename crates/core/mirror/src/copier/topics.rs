@@ -10,8 +10,8 @@ use super::obstacles::Task;
 use super::source_view::read_source_view;
 use super::{CONFIG_INTERVAL, Copier};
 use crate::configs::{changes, new_topic, tombstone_retention_ms};
-use crate::error::Error;
-use crate::metadata::{Metadata, Topic};
+use crate::error::{Error, Side};
+use crate::metadata::{Metadata, Topic, id_of};
 use crate::plan::NAME_IS_TAKEN;
 use crate::state::{Failure, PartitionState, TopicState};
 
@@ -21,12 +21,12 @@ const MISSING_IN_SOURCE: &str = "the source does not list the topic, so it was d
 impl Copier<'_> {
     /// Reads the metadata of both sides, and creates what the destination lacks.
     pub(super) async fn follow_topics(&mut self) {
-        let (source, copies) = join(read_source_view(&self.source, &self.state), self.writer.copies()).await;
+        let (source, copies) = join(read_source_view(&self.source, &self.state), self.writer.reader.copies()).await;
         self.source_view = None;
 
         let source = self.note(Task::ReadSource, source);
         let Some(mut copies) = self.note(Task::ReadDestination, copies) else { return };
-        copies.topics.retain(|_, copy| !self.replaced.contains(&copy.id));
+        Arc::make_mut(&mut copies).topics.retain(|copy| !self.replaced.contains(&id_of(copy)));
         self.copies = copies;
         let Some(source) = source else { return };
         if self.state.source_cluster_id.is_none() {
@@ -34,17 +34,18 @@ impl Copier<'_> {
         }
 
         let selected = BTreeSet::from_iter(self.state.settings.selected_topics(&source).cloned());
-        let known = self.copies.topics.keys().chain(self.state.topics.keys()).cloned().chain(self.obstacles.topics());
+        let known = self.copies.topics.iter().map(|copy| &copy.name);
+        let known = known.chain(self.state.topics.keys()).cloned().chain(self.obstacles.topics());
         let names = BTreeSet::from_iter(known.chain(selected.iter().cloned()));
 
         self.active.clear();
         let mut missing = Vec::new();
         let mut too_small = BTreeMap::new();
         for name in names {
-            match (source.topics.get(&name), self.copies.topics.get(&name).cloned()) {
+            match (source.topic(&name), self.copies.topic(&name).cloned()) {
                 (Some(topic), Some(copy)) => {
-                    if self.compare(&name, topic, &copy) && copy.leaders.len() < topic.leaders.len() {
-                        too_small.insert(name, topic.leaders.len());
+                    if self.compare(&name, topic, &copy) && copy.partitions.len() < topic.partitions.len() {
+                        too_small.insert(name, topic.partitions.len());
                     } else {
                         self.obstacles.clear(&Task::Define(name));
                     }
@@ -59,8 +60,10 @@ impl Copier<'_> {
         }
 
         self.create_topics(&source, missing).await;
-        for (name, result) in self.writer.client().create_partitions(&too_small).await {
-            self.note(Task::Define(name), result);
+        for (name, count) in too_small {
+            let result =
+                self.writer.client().admin.create_partitions(&name, count.try_into().unwrap_or(i32::MAX)).await;
+            self.note(Task::Define(name), Side::Destination.own(result));
             self.sync_soon();
         }
 
@@ -70,7 +73,7 @@ impl Copier<'_> {
 
     /// Brings the state of a topic up to date with both sides. Returns whether it can be copied.
     fn compare(&mut self, name: &Arc<str>, source: &Topic, copy: &Topic) -> bool {
-        if self.state.topics.get(name).is_none_or(|state| state.copy_id != copy.id) {
+        if self.state.topics.get(name).is_none_or(|state| state.copy_id != id_of(copy)) {
             self.begin_copy(name, source, copy);
         }
 
@@ -87,10 +90,10 @@ impl Copier<'_> {
 
         // An upgrade of the source gives its topics ids.
         if state.source_id.is_zero() {
-            state.source_id = source.id;
+            state.source_id = id_of(source);
         }
 
-        let count = source.leaders.len().min(copy.leaders.len()).max(state.partitions.len());
+        let count = source.partitions.len().min(copy.partitions.len()).max(state.partitions.len());
         state.partitions.resize_with(count, PartitionState::default);
         self.active.insert(Arc::clone(name));
         true
@@ -98,7 +101,7 @@ impl Copier<'_> {
 
     fn begin_copy(&mut self, name: &Arc<str>, source: &Topic, copy: &Topic) {
         let began_at = self.source.env.now().wall;
-        let state = TopicState { copy_id: copy.id, source_id: source.id, began_at, ..TopicState::default() };
+        let state = TopicState { copy_id: id_of(copy), source_id: id_of(source), began_at, ..TopicState::default() };
         if let Some(deleted) = self.state.topics.insert(Arc::clone(name), state) {
             self.replaced.insert(deleted.copy_id);
         }
@@ -110,19 +113,19 @@ impl Copier<'_> {
 
     /// A copy gets its configs when it is created, because it must never exist with the wrong cleanup policy.
     async fn create_topics(&mut self, source: &Metadata, names: Vec<Arc<str>>) {
-        let mut topics = BTreeMap::new();
+        let mut topics = Vec::new();
         for (name, described) in self.source.describe_configs(names).await {
             match described {
                 Ok(described) => {
                     let configs = self.defaults.translate(&described, &self.state.settings).configs;
-                    let partitions = source.topics[&name].leaders.len();
-                    topics.insert(name, new_topic(self.writer.name(), &self.state.settings, partitions, configs));
+                    let partitions = source.topic(&name).map_or(0, |topic| topic.partitions.len());
+                    topics.push(new_topic(self.writer.name(), &self.state.settings, &name, partitions, configs));
                 }
                 Err(error) => _ = self.note::<()>(Task::Define(name), Err(error)),
             }
         }
 
-        for (name, result) in self.writer.client().create_topics(&topics).await {
+        for (name, result) in Side::Destination.own_each(self.writer.client().admin.create_topics(topics).await) {
             // The topic may also be an earlier attempt, which the metadata will show soon.
             let is_taken = result.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::TopicAlreadyExists));
             let result = if is_taken { Err(Error::blocked(NAME_IS_TAKEN)) } else { result };
@@ -162,7 +165,7 @@ impl Copier<'_> {
             wanted.insert(name, configs);
         }
 
-        let mut results = self.writer.client().alter_configs(&altered).await;
+        let mut results = self.writer.client().alter_configs(altered).await;
         for (name, configs) in wanted {
             if self.note(Task::Configure(Arc::clone(&name)), results.remove(&name).unwrap_or(Ok(()))).is_some() {
                 self.state.topics.get_mut(&name).expect("an active topic has a state").configs = configs;
@@ -174,6 +177,6 @@ impl Copier<'_> {
 
 /// Without topic ids, only a lower number of partitions shows here that a topic is new. Its logs are checked later.
 fn is_recreated(state: &TopicState, source: &Topic) -> bool {
-    let lacks_ids = state.source_id.is_zero() || source.id.is_zero();
-    state.has_other_source(source.id) || (lacks_ids && source.leaders.len() < state.partitions.len())
+    let lacks_ids = state.source_id.is_zero() || source.id.is_none();
+    state.has_other_source(id_of(source)) || (lacks_ids && source.partitions.len() < state.partitions.len())
 }

@@ -4,6 +4,7 @@ mod survivors;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client_core::TopicPartition;
@@ -14,6 +15,7 @@ use crate::client::{Client, all};
 use crate::environment::{Environment, Event};
 use crate::error::Result;
 use crate::log::{Entry, LogReader};
+use crate::metadata::Lookups as _;
 use crate::state::{Phase, State};
 use crate::state_topic::Reader;
 
@@ -160,7 +162,7 @@ async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<Top
     let read = async || {
         // The operator may have deleted old topics by now.
         let mut metadata = source.metadata().await?;
-        metadata.topics.retain(|name, topic| state.covers(name, topic));
+        Arc::make_mut(&mut metadata).topics.retain(|topic| state.covers(topic));
         Ok((all(source.high_watermarks(&metadata, &metadata.all_partitions()).await)?, metadata))
     };
     let (ends, metadata) = source.retry(read).await?;
@@ -168,7 +170,7 @@ async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<Top
     let mut comparisons = BTreeMap::new();
     for (partition, end) in ends {
         // The records of a failed copy, or of another topic with the same name, say nothing about the source's.
-        let source_id = metadata.log(&partition).topic_id;
+        let source_id = metadata.topic_id(&partition.topic);
         let copy = state.topics.get(&partition.topic);
         let is_same_log = copy.is_some_and(|copy| copy.failure.is_none() && !copy.has_other_source(source_id));
 

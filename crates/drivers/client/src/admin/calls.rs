@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client_core::{Admin, AdminEvent, Now, Target};
+use ottla_client_core::{Admin, AdminEvent, Now, Target, VersionedRequest};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use tokio::sync::oneshot;
@@ -49,19 +49,20 @@ impl Calls {
         Self { core, calls: BTreeMap::new(), call_count: 0, failure_count: 0 }
     }
 
-    /// Registers a call, and passes its token to `send`.
+    /// Sends a request, and returns the receiver of its response.
     pub(super) fn start(
         &mut self,
+        now: Now,
         target: Target,
-        api: ApiKey,
-        send: impl FnOnce(&mut Admin, u64),
+        request: VersionedRequest,
     ) -> oneshot::Receiver<Result<ResponseBody>> {
         let (reply, response) = oneshot::channel();
         self.call_count += 1;
 
+        let api = request.api();
         let call = Call { target, api, started_at: Instant::now(), failures_before: self.failure_count, reply };
         self.calls.insert(self.call_count, call);
-        send(&mut self.core, self.call_count);
+        self.core.send_versioned(now, self.call_count, target, request);
         response
     }
 

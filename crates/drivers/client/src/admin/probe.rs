@@ -10,7 +10,7 @@ use ottla_client_core::Target;
 use ottla_protocol::ids::NodeId;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::Admin;
+use super::{Admin, Link};
 use crate::transport::ConnectionError;
 use crate::{Error, Result};
 
@@ -42,10 +42,11 @@ impl Admin {
     /// The result is empty if no broker responds within four times `limit`, because the client itself is then the more
     /// likely cause. Brokers respond in order, so this client should have no slow requests in flight.
     pub async fn probe(&self, limit: Duration) -> Probe {
-        let admin = &self.avoiding(&Probe::default());
+        let admin = self.avoiding(&Probe::default());
         let Ok(Ok(brokers)) = timeout(limit * SLOWDOWN_MAX, admin.brokers()).await else { return Probe::default() };
 
-        let send = |id| Box::pin(async move { (id, admin.operation("probing").cluster_of(Target::Broker(id)).await) });
+        let admin = &admin.without_retries();
+        let send = |id| Box::pin(async move { (id, admin.metadata_of(Target::Broker(id), Some(Vec::new())).await) });
         let mut responses = FuturesUnordered::from_iter(brokers.iter().map(|broker| send(broker.id)));
         let mut unresponsive = BTreeMap::from_iter(brokers.iter().map(|broker| (broker.id, None)));
         let started_at = Instant::now();
@@ -94,13 +95,14 @@ impl Admin {
     /// that needs such a broker fails at once with [`Error::Unresponsive`], instead of waiting for a failover.
     #[must_use]
     pub fn avoiding(&self, probe: &Probe) -> Self {
-        Self { probe: Arc::new(probe.clone()), ..self.clone() }
+        let link = Link::new(Arc::clone(&self.link.driver), probe.clone());
+        Self::new(link, self.config().clone(), self.connector.clone())
     }
 
     /// Returns the brokers that this client [avoids](Self::avoiding), ordered by id. Once the
     /// [deadline](Probe::with_deadline) has passed, they include the slow brokers.
     pub fn avoided_brokers(&self) -> impl Iterator<Item = NodeId> {
-        let Probe { unresponsive, slow, deadline, .. } = &*self.probe;
+        let Probe { unresponsive, slow, deadline, .. } = &self.link.probe;
         let mut avoided = BTreeSet::from_iter(unresponsive.keys().copied());
         if deadline.is_some_and(|it| it <= Instant::now()) {
             avoided.extend(slow);
@@ -110,7 +112,7 @@ impl Admin {
 
     /// Returns the brokers that this client's probe has found [slow](Probe::with_deadline), ordered by id.
     pub fn slow_brokers(&self) -> impl Iterator<Item = NodeId> {
-        self.probe.slow.iter().copied()
+        self.link.probe.slow.iter().copied()
     }
 }
 

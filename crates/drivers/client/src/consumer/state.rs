@@ -95,7 +95,7 @@ impl State {
                 self.complete_commit(commit, Err(self.commit_error(error, status)))
             }
             CoreEvent::TopicUnavailable { topic, error } => {
-                ConsumeError::of_topic(topic, error).into_iter().for_each(|it| self.report_error(it));
+                crate::error::unavailable_topic(topic, error).into_iter().for_each(|it| self.report_error(it));
             }
             CoreEvent::LogTruncated { partition, fetch_offset: position, divergent_offset } => {
                 self.report_error(ConsumeError::LogTruncated { partition, position, divergent_offset });

@@ -14,6 +14,7 @@ use tokio::time::{Sleep, sleep};
 use super::frames::{FrameReader, NotKafka};
 use super::reauthentication::Reauthentication;
 use super::write_queue::WriteQueue;
+use crate::transport::FromCause as _;
 use crate::transport::sasl::{self, Session};
 use crate::transport::{ConnectionError, ConnectionFailure, Connector, Stream};
 

@@ -71,7 +71,7 @@ impl State {
                     _ = sender.send(Ok(CommitResults { partitions: explained.collect() }));
                 }
             }
-            ShareEvent::TopicUnavailable { topic, error } => self.report(ConsumeError::of_topic(topic, error)),
+            ShareEvent::TopicUnavailable { topic, error } => self.report(crate::error::unavailable_topic(topic, error)),
             ShareEvent::Error { partition, error: code } => self.report(Some(match partition {
                 Some(partition) => ConsumeError::Partition { partition, code },
                 None => ConsumeError::Group { group: self.core.config().group_id.clone(), code },

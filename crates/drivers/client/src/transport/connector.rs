@@ -13,6 +13,7 @@ use ottla_tls::ClientTls;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use super::error::FromCause as _;
 use super::login::Login;
 use super::sasl::{self, Session};
 use super::{ConnectionError, ConnectionFailure, SecurityConfigError, Stream, open, open_resolved};

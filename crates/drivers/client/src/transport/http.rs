@@ -18,6 +18,7 @@ use percent_encoding::percent_decode_str;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
+use super::error::FromCause as _;
 use super::{ConnectionError, ConnectionFailure, open};
 
 /// The time limit of a request, including the connection setup.

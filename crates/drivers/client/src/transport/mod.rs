@@ -22,6 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 pub use self::connector::Connector;
+pub(crate) use self::error::FromCause;
 pub use self::error::{ConnectionError, ConnectionFailure, SecurityConfigError};
 pub use self::stream::Stream;
 

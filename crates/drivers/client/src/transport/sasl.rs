@@ -14,6 +14,7 @@ use ottla_protocol::messages::{
 use ottla_sasl::client::{AccessToken, ClientSession};
 use tokio::time::Instant;
 
+use super::error::FromCause as _;
 use super::login::Login;
 use super::{ConnectionError, ConnectionFailure};
 

@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, Re
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
+use super::error::FromCause as _;
 use super::sasl::{Exchange, Progress, Session};
 use super::{ConnectionError, ConnectionFailure};
 

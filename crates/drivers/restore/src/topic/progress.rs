@@ -1,6 +1,7 @@
 //! Finds the offsets that groups had in one topic, by replaying the coordinators' logs.
 
 use bytes::Bytes;
+use ottla_admin::Commit;
 use ottla_collections::OrdMap;
 use ottla_common::extension::loss::KnownLoss;
 use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
@@ -11,15 +12,6 @@ use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionRes
 use ottla_protocol::share_state::ShareStateRecord;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
-
-/// The position of a group in one partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Commit {
-    /// The committed offset, or a share group's start offset.
-    pub offset: Offset,
-    /// The text that the application has committed with it.
-    pub metadata: String,
-}
 
 /// The positions of one group.
 pub type GroupOffsets = OrdMap<PartitionId, Commit>;

@@ -9,12 +9,11 @@
 //!
 //! An error that indicates a new leader or coordinator invalidates the cached entries.
 
+use ottla_client_core::{CoordinatorType, requests};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::{
-    FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest, MetadataResponse, RequestBody, ResponseBody,
-};
+use ottla_protocol::messages::{FindCoordinatorResponse, MetadataRequest, MetadataResponse, RequestBody, ResponseBody};
 
 /// The destination of a request.
 #[derive(Debug)]
@@ -61,8 +60,7 @@ impl Routes {
                 self.leaders.iter().find(is_match).map_or_else(lookup, |entry| Route::To(entry.leader.clone()))
             }
             Subject::Group(group) => {
-                let coordinator_keys = vec![group.to_owned()];
-                let request = FindCoordinatorRequest { coordinator_keys, ..Default::default() };
+                let request = requests::find_coordinator(CoordinatorType::Group, vec![group.to_owned()], i16::MAX);
                 let lookup = || Route::Unknown(Box::new(request.into()));
                 self.coordinator.clone().map_or_else(lookup, Route::To)
             }

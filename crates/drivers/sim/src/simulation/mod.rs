@@ -73,6 +73,7 @@ mod tiering;
 mod tombstones;
 mod traffic;
 mod transaction_bugs;
+mod transport;
 mod wire;
 
 use ottla_common::log::LogId;

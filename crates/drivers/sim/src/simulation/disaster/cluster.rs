@@ -11,6 +11,7 @@ use super::super::backup_requests::{RETENTION_MS, SeenPoint};
 use super::super::bucket::SimBucket;
 use super::super::machine::ADMIN;
 use super::super::probes::Purpose;
+use super::super::transport::Exchange;
 use super::super::{Plan, Simulation};
 use super::records::{Contents, Moment, Written, checked_topic, decode};
 use crate::random::Random;
@@ -59,6 +60,7 @@ pub(super) struct Cluster {
     pub(super) issued: OrdSet<Identifier>,
     pub(super) taken: OrdMap<Identifier, usize>,
     pub(super) fetched: Option<FetchResponse>,
+    pub(super) exchange: Exchange,
     /// The partitions that have existed, with their topics.
     topics: OrdMap<LogId, &'static str>,
     metadata_end: Offset,
@@ -150,6 +152,7 @@ impl Cluster {
             issued: OrdSet::new(),
             taken: OrdMap::new(),
             fetched: None,
+            exchange: Exchange::default(),
             topics: OrdMap::new(),
             metadata_end: Offset::ZERO,
             max_wall_ms: 0,

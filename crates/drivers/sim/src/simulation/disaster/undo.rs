@@ -1,26 +1,25 @@
 //! Deletes a topic that is in use, and restores it into the running cluster (`wrong-undo`).
 
-use futures_util::TryStreamExt as _;
-use ottla_common::extension::hidden::{Chunk, append_request};
+use std::pin::pin;
+use std::task::Poll;
+
 use ottla_common::log::LogId;
 use ottla_common::remote::{BackupSummary, Completeness};
-use ottla_engine::config::topic::restore::RESTORE_ID;
-use ottla_engine::metadata::ResourceType;
 use ottla_protocol::ids::TopicId;
-use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use ottla_protocol::messages::{CreateTopicsRequest, IncrementalAlterConfigsRequest};
 use ottla_restore::At;
 use ottla_restore::topic::TopicRestore;
 
-use super::super::PlannedTopic;
 use super::super::backup_requests::{PURGE_REQUEST, RETENTION_MS};
 use super::super::bucket::StoreFault;
-use super::super::executor::at_once;
+use super::super::executor::{at_once, poll_until_idle};
+use super::super::queue::Queue;
+use super::super::transport::Transport;
 use super::cluster::Cluster;
 use super::records::{COMPACTED, Contents, TIERED, checked_topic, download};
-use super::workload::TIMEOUT_MS;
 use super::{Anomaly, Checked, Disaster, SECOND_US, TICK_US, TIMEOUT_US};
 
+/// How often the requests and the responses of an undo are passed on, in µs.
+const EXCHANGE_INTERVAL_US: u64 = 5_000;
 /// The retention of the backup during an undo.
 const DAY_MS: i64 = 86_400_000;
 
@@ -102,9 +101,7 @@ impl Disaster {
 
         let name = format!("undone-{}", self.now);
         self.log(format_args!("undo the deletion as {name}"));
-        let topic_id = self.create_hidden(at, &name, &plan)?;
-        self.fill_hidden(at, topic_id, &plan)?;
-        self.publish(at, &name, topic_id)?;
+        let topic_id = self.restore_topic(at, &name, &plan)?;
 
         for (source, content) in expected {
             let served = self.consume(at, LogId { topic_id, ..source }, topic, content.offsets.clone())?;
@@ -129,65 +126,37 @@ impl Disaster {
         }
     }
 
-    fn create_hidden(&mut self, at: usize, name: &str, plan: &TopicRestore) -> Checked<TopicId> {
-        let topic = PlannedTopic {
-            name: name.into(),
-            partitions: plan.topic.partitions.len().try_into().expect("the workload's topics are small"),
-            replication_factor: 1,
-            configs: vec![(RESTORE_ID, plan.id(&self.clusters[at].id))],
-        };
-        let request =
-            CreateTopicsRequest { topics: vec![topic.to_wire()], timeout_ms: TIMEOUT_MS, ..Default::default() };
+    fn restore_topic(&mut self, at: usize, name: &str, plan: &TopicRestore) -> Checked<TopicId> {
+        let transport = Transport::default();
+        let cluster_id = self.clusters[at].id.clone();
+        let mut command = pin!(transport.restore_topic(at, &cluster_id, name, plan));
 
-        self.repeat(at, "the creation", |it| it.send_to_any(7, request.clone()), |it| id_of(it, name).is_some())?;
-        Ok(id_of(&self.clusters[at], name).expect("the topic has been created"))
-    }
+        let mut timers = Queue::default();
+        loop {
+            transport.waiting().now = self.now;
+            if let Poll::Ready(result) = poll_until_idle(command.as_mut()) {
+                return result.map_err(|error| self.stuck(at, format!("an undo fails: {error}")));
+            }
 
-    fn fill_hidden(&mut self, at: usize, topic_id: TopicId, plan: &TopicRestore) -> Checked {
-        let restore_id = plan.id(&self.clusters[at].id);
-        for partition in plan.partitions() {
-            let batches: Vec<_> =
-                at_once(plan.restore.backup.batches(partition).try_collect()).expect("they were just read");
-            let mut chunker = plan.chunker(partition);
-            let mut chunks = chunker.push(&batches.concat()).expect("they were just read");
-            chunks.extend(chunker.finish(partition.offsets.end));
+            let waiting = std::mem::take(&mut *transport.waiting());
+            waiting.timers.into_iter().for_each(|(time, reply)| timers.push(time, reply));
+            for call in waiting.calls {
+                let cluster = &mut self.clusters[at];
+                cluster.exchange.deliver(&mut cluster.sim, call).unwrap_or_else(|reply| reply.complete(None));
+                self.collect(at)?;
+            }
 
-            let log = LogId { topic_id, ..partition.log };
-            for chunk in chunks {
-                self.repeat(
-                    at,
-                    "an append",
-                    |cluster| cluster.append_restored(log, &chunk, &restore_id),
-                    |cluster| {
-                        cluster.sim.machines.iter().any(|machine| machine.high_watermark(log) >= chunk.offsets.end)
-                    },
-                )?;
+            self.run_for(EXCHANGE_INTERVAL_US)?;
+            let cluster = &mut self.clusters[at];
+            for (reply, response) in cluster.exchange.collect(&mut cluster.sim) {
+                reply.complete(response);
+            }
+            while timers.next_time().is_some_and(|time| time <= self.now)
+                && let Some((_, reply)) = timers.pop()
+            {
+                reply.complete(None);
             }
         }
-
-        Ok(())
-    }
-
-    fn publish(&mut self, at: usize, name: &str, topic_id: TopicId) -> Checked {
-        let config =
-            AlterableConfig { name: RESTORE_ID.to_owned(), value: Some(topic_id.to_string()), ..Default::default() };
-        let resources = vec![AlterConfigsResource {
-            resource_type: ResourceType::Topic.code(),
-            resource_name: name.to_owned(),
-            configs: vec![config],
-            ..Default::default()
-        }];
-        let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
-
-        self.repeat(
-            at,
-            "the publication",
-            |cluster| cluster.send_to_any(1, request.clone()),
-            |cluster| {
-                let image = cluster.sim.machines[0].node().map(|node| node.image());
-                image.is_some_and(|it| it.topics.by_id(topic_id).is_some() && it.configs.restore_id(name).is_none())
-            },
-        )
     }
 
     /// Sends a request until it has had its effect.
@@ -219,16 +188,4 @@ impl Disaster {
     fn wrong_undo(&self, at: usize, detail: String) -> Anomaly {
         self.locate(at, Anomaly { name: "wrong-undo", detail })
     }
-}
-
-impl Cluster {
-    fn append_restored(&mut self, log: LogId, chunk: &Chunk, restore_id: &str) {
-        self.sim.probes.client_id = Some(restore_id.to_owned());
-        self.send_to_leader(log, 13, append_request([(log, chunk)], TIMEOUT_MS));
-        self.sim.probes.client_id = None;
-    }
-}
-
-fn id_of(cluster: &Cluster, name: &str) -> Option<TopicId> {
-    cluster.sim.metadata.partitions().find(|(_, topic, _)| *topic == name).map(|(log, ..)| log.topic_id)
 }

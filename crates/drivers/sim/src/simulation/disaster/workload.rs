@@ -1,5 +1,6 @@
 //! The requests that a cluster receives. None is retried, because the checks rely only on what has been committed.
 
+use ottla_client_core::{CoordinatorType, requests};
 use ottla_common::log::LogId;
 use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::ids::{Offset, Timestamp};
@@ -8,8 +9,8 @@ use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{
-    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, FindCoordinatorRequest, InitProducerIdRequest,
-    OffsetCommitRequest, ProduceRequest,
+    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, InitProducerIdRequest, OffsetCommitRequest,
+    ProduceRequest,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
@@ -19,7 +20,7 @@ use super::records::{COMPACTED, PLAIN, TIERED};
 use crate::random::Random;
 
 const GROUP: &str = "group";
-pub(super) const TIMEOUT_MS: i32 = 2_000;
+const TIMEOUT_MS: i32 = 2_000;
 /// The age of all records, in ms. A node with the default retention would delete them.
 const AGE_MS: i64 = 30 * 86_400_000;
 
@@ -84,7 +85,7 @@ impl Cluster {
 
     fn commit(&mut self, random: &mut Random) {
         let Some(coordinator) = self.pick_log(OFFSETS_TOPIC, random) else {
-            return self.send_to_any(3, FindCoordinatorRequest { key: GROUP.to_owned(), ..Default::default() });
+            return self.send_to_any(3, requests::find_coordinator(CoordinatorType::Group, vec![GROUP.to_owned()], 3));
         };
         let Some(log) = self.pick_log(PLAIN, random) else { return };
         let partitions = vec![OffsetCommitRequestPartition {

@@ -2,17 +2,17 @@
 
 use std::ops::Range;
 
-use ottla_client_core::Target;
+use ottla_admin::only;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_common::log::{LogId, PendingBatch};
-use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_mirror::Failure;
+use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use ottla_protocol::messages::{FetchRequest, FindCoordinatorRequest, OffsetFetchRequest};
 use ottla_protocol::records::{BatchView, TransactionResult, batches};
 
-use super::transport::{DESTINATION, Route, SOURCE};
+use super::super::transport::Route;
 use super::workload::{COMPACTED, GROUP, INPUT, MAX_PARTITIONS, OUTPUT, TOPICS, TRIMMED};
+use super::world::{DESTINATION, SOURCE, World};
 use super::{Checked, Mirroring, SECOND_US};
 
 /// The bit that a copy's producer ids have.
@@ -172,8 +172,8 @@ impl Mirroring {
                 vec![FetchPartition { partition: index, fetch_offset: log.offsets.end, ..Default::default() }];
             let topics = vec![FetchTopic { topic: topic.into(), partitions, ..Default::default() }];
             let request = FetchRequest { topics, ..Default::default() };
-            let fetched = self.testbed.execute(10 * SECOND_US, async move |transport| {
-                let mut response = transport.request(SOURCE, Route::Leader(topic, index), 12, request).await?;
+            let fetched = self.testbed.execute(10 * SECOND_US, async move |world| {
+                let mut response = world.request(SOURCE, Route::Leader(topic, index), 12, request).await?;
                 response.responses.pop()?.partitions.pop()
             })?;
 
@@ -197,22 +197,13 @@ impl Mirroring {
 
     /// Returns the group's offset, and the end of the output that it had written by then.
     fn read_commit(&mut self, cluster: usize) -> Checked<Option<(i64, i64)>> {
-        for _ in 0..30 {
-            let response = self.testbed.execute(10 * SECOND_US, async move |transport| {
-                let find = FindCoordinatorRequest { key: GROUP.into(), ..Default::default() };
-                transport.request(cluster, Route::Client(Target::Any), 3, find).await?;
-                let request = OffsetFetchRequest { group_id: GROUP.into(), topics: None, ..Default::default() };
-                transport.request(cluster, Route::Leader(OFFSETS_TOPIC, 0), 7, request).await
-            })?;
+        let read = async move |world: &World| only(world.admin(cluster).list_commits(vec![GROUP.into()], false).await);
+        let Some(Ok(mut commits)) = self.testbed.execute(100 * SECOND_US, read)? else {
+            return Err(self.testbed.anomaly("no-recovery", "the group has no coordinator"));
+        };
 
-            let Some(mut response) = response.flatten().filter(|response| response.error_code == 0) else {
-                self.testbed.run_for(SECOND_US)?;
-                continue;
-            };
-            let commit = response.topics.pop().and_then(|mut topic| topic.partitions.pop());
-            return Ok(commit.and_then(|commit| Some((commit.committed_offset, commit.metadata?.parse().ok()?))));
-        }
-        Err(self.testbed.anomaly("no-recovery", "the group has no coordinator"))
+        let commit = commits.pop_first().and_then(|(_, commit)| commit.ok());
+        Ok(commit.and_then(|commit| Some((commit.offset.get(), commit.metadata.parse().ok()?))))
     }
 }
 

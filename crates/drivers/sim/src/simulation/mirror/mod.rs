@@ -15,8 +15,8 @@ mod script;
 mod testbed;
 #[cfg(test)]
 mod tests;
-mod transport;
 mod workload;
+mod world;
 
 use self::checks::Facts;
 use self::testbed::Testbed;

@@ -2,20 +2,16 @@
 
 use std::time::Duration;
 
-use ottla_client_core::Target;
+use ottla_admin::NewTopic;
 use ottla_mirror::{Error, Phase, Problem, Status};
-use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
-use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
 use ottla_storage::CrashKind;
 
-use super::super::{Anomaly, PlannedTopic, ScheduledEvent};
+use super::super::{Anomaly, ScheduledEvent};
 use super::testbed::TaskId;
-use super::transport::{DESTINATION, Route, SOURCE};
-use super::workload::{Application, COMPACTED, MAX_PARTITIONS, TIMEOUT_MS, TOPICS, TRIMMED};
+use super::workload::{Application, COMPACTED, MAX_PARTITIONS, TOPICS, TRIMMED};
+use super::world::{DESTINATION, SOURCE};
 use super::{Checked, Mirroring, NAME, SECOND_US};
 
-const ANY: Route = Route::Client(Target::Any);
 /// How long a command may take without faults, in µs.
 const COMMAND_MAX_US: u64 = 200 * SECOND_US;
 /// The first attempts of a promotion have faults, and may be killed.
@@ -47,8 +43,7 @@ impl Mirroring {
         self.testbed.calm()?;
         TOPICS.into_iter().try_for_each(|topic| self.create_topic(topic))?;
 
-        let applications =
-            Application::ALL.map(|application| self.testbed.spawn(|transport| application.run(transport)));
+        let applications = Application::ALL.map(|application| self.testbed.spawn(|world| application.run(world)));
         self.testbed.run_for(self.random.below(5 * SECOND_US))?;
 
         self.start_process();
@@ -77,8 +72,7 @@ impl Mirroring {
     pub(super) fn start_process(&mut self) {
         self.testbed.log(format_args!("start a mirror process"));
         let settings = self.settings.clone();
-        let process =
-            self.testbed.spawn(async move |transport| _ = ottla_mirror::run(&*transport, NAME, &settings).await);
+        let process = self.testbed.spawn(async move |world| _ = ottla_mirror::run(&*world, NAME, &settings).await);
         self.processes.push(process);
     }
 
@@ -113,19 +107,16 @@ impl Mirroring {
     }
 
     fn create_topic(&mut self, name: &'static str) -> Checked {
-        let mut configs = vec![("segment.ms", "500")];
+        let mut topic = NewTopic::new(name).partitions(1).config("segment.ms", "500");
         if name == COMPACTED {
-            configs.extend([("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
-            configs.push(("delete.retention.ms", if self.facts.has_short_tombstones { "3000" } else { "86400000" }));
+            let retention_ms = if self.facts.has_short_tombstones { "3000" } else { "86400000" };
+            topic = topic.config("cleanup.policy", "compact").config("min.cleanable.dirty.ratio", "0");
+            topic = topic.config("delete.retention.ms", retention_ms);
         }
 
-        let configs = configs.into_iter().map(|(name, value)| (name, value.to_owned())).collect();
-        let topics = vec![PlannedTopic { name: name.into(), partitions: 1, replication_factor: -1, configs }.to_wire()];
-        let request = CreateTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() };
-
         for _ in 0..60 {
-            let request = request.clone();
-            self.testbed.execute(COMMAND_MAX_US, async |transport| transport.request(SOURCE, ANY, 7, request).await)?;
+            let topic = topic.clone();
+            self.testbed.execute(COMMAND_MAX_US, async |world| world.admin(SOURCE).create_topic(topic).await)?;
             self.testbed.run_for(SECOND_US / 5)?;
             if self.testbed.find_log(SOURCE, name, 0).is_some() {
                 return Ok(());
@@ -135,16 +126,14 @@ impl Mirroring {
     }
 
     /// Deletes by id, so that a late request does not hit the next topic.
-    fn delete_topic(&mut self, cluster: usize, name: &str) -> Checked {
+    pub(super) fn delete_topic(&mut self, cluster: usize, name: &str) -> Checked {
         let Some(log) = self.testbed.find_log(cluster, name, 0) else { return Ok(()) };
         self.testbed.log(format_args!("delete {name} in cluster {cluster}"));
-        let topics = vec![DeleteTopicState { name: None, topic_id: log.topic_id, ..Default::default() }];
-        let request = DeleteTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() };
 
         for _ in 0..60 {
-            let request = request.clone();
+            let ids = [log.topic_id];
             self.testbed
-                .execute(COMMAND_MAX_US, async move |transport| transport.request(cluster, ANY, 6, request).await)?;
+                .execute(COMMAND_MAX_US, async move |world| world.admin(cluster).delete_topics_by_id(&ids).await)?;
             self.testbed.run_for(SECOND_US / 5)?;
             if !self.testbed.clusters[cluster].metadata.has_topic(log.topic_id) {
                 return Ok(());
@@ -162,19 +151,16 @@ impl Mirroring {
     /// A request that arrives after the promotion would make the sides differ, so this has no faults.
     pub(super) fn add_partitions(&mut self) -> Checked {
         let count = *self.random.pick(&[2, MAX_PARTITIONS]);
-        let topics =
-            vec![CreatePartitionsTopic { name: TRIMMED.into(), count, assignments: None, ..Default::default() }];
-        let request = CreatePartitionsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() };
-
         let had_faults = std::mem::take(&mut self.testbed.has_faults);
-        self.testbed.execute(COMMAND_MAX_US, async |transport| transport.request(SOURCE, ANY, 3, request).await)?;
+        self.testbed.execute(COMMAND_MAX_US, async move |world| {
+            world.admin(SOURCE).limited_to(Duration::from_secs(3)).create_partitions(TRIMMED, count).await
+        })?;
         self.testbed.has_faults = had_faults;
         Ok(())
     }
 
     pub(super) fn status(&mut self) -> Checked<Option<Status>> {
-        let status =
-            self.testbed.execute(COMMAND_MAX_US, async |transport| ottla_mirror::status(transport, NAME).await)?;
+        let status = self.testbed.execute(COMMAND_MAX_US, async |world| ottla_mirror::status(world, NAME).await)?;
         Ok(status.and_then(Result::ok))
     }
 
@@ -204,12 +190,12 @@ impl Mirroring {
                 self.start_process();
             }
 
-            let promotion = self.testbed.execute(max_us, async |transport| {
-                if ottla_mirror::status(transport, NAME).await?.phase != Phase::Copying {
-                    return ottla_mirror::force_promotion(transport, NAME).await;
+            let promotion = self.testbed.execute(max_us, async |world| {
+                if ottla_mirror::status(world, NAME).await?.phase != Phase::Copying {
+                    return ottla_mirror::force_promotion(world, NAME).await;
                 }
-                let standstill = ottla_mirror::await_standstill(transport, NAME, Duration::from_secs(3), false).await?;
-                ottla_mirror::promote(transport, NAME, standstill).await
+                let standstill = ottla_mirror::await_standstill(world, NAME, Duration::from_secs(3), false).await?;
+                ottla_mirror::promote(world, NAME, standstill).await
             })?;
 
             self.testbed
@@ -243,10 +229,7 @@ impl Mirroring {
         let mut last_error = None;
         for attempt in 0..MAX_ATTEMPTS {
             let max_us = self.begin_attempt(attempt)?;
-            match self
-                .testbed
-                .execute(max_us, async |transport| ottla_mirror::force_promotion(transport, NAME).await)?
-            {
+            match self.testbed.execute(max_us, async |world| ottla_mirror::force_promotion(world, NAME).await)? {
                 Some(Ok(_)) => return self.settle().and_then(|()| self.check_failover()),
                 Some(Err(error)) => last_error = Some(error),
                 None => {}
@@ -261,8 +244,7 @@ impl Mirroring {
             return Ok(());
         }
 
-        let result =
-            self.testbed.execute(COMMAND_MAX_US, async |transport| ottla_mirror::verify(transport, NAME).await)?;
+        let result = self.testbed.execute(COMMAND_MAX_US, async |world| ottla_mirror::verify(world, NAME).await)?;
         for (partition, comparison) in result.and_then(Result::ok).unwrap_or_default() {
             let topic = &*partition.topic;
             let may_differ =

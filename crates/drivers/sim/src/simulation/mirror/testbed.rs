@@ -7,21 +7,18 @@ use std::rc::Rc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
-use ottla_client_core::Target;
 use ottla_collections::OrdMap;
 use ottla_common::log::LogId;
-use ottla_engine::api::ListenerType;
 use ottla_engine::config::Properties;
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::messages::ResponseBody;
 
 use super::super::executor::poll_until_idle;
-use super::super::machine::ADMIN;
-use super::super::probes::Purpose;
 use super::super::queue::Queue;
+use super::super::transport::{Call, Exchange, Reply};
 use super::super::{Anomaly, Plan, ScheduledEvent, Simulation};
 use super::checks::Written;
-use super::transport::{Call, Reply, Route, SOURCE, Transport};
+use super::world::{SOURCE, World};
 use super::{Checked, SECOND_US};
 use crate::random::Random;
 
@@ -37,21 +34,13 @@ enum Scheduled {
     Fault,
 }
 
-/// A request that a node is working on.
-struct InFlight {
-    cluster: usize,
-    machine: usize,
-    crashes: u32,
-    reply: Reply,
-}
-
 pub(super) struct Testbed {
     random: Random,
     pub(super) clusters: [Simulation; 2],
-    pub(super) transport: Rc<Transport>,
+    world: Rc<World>,
     tasks: OrdMap<TaskId, LocalBoxFuture<'static, ()>>,
     queue: Queue<Scheduled>,
-    in_flight: OrdMap<u64, InFlight>,
+    exchanges: [Exchange; 2],
     next_id: u64,
     pub(super) has_faults: bool,
     /// Whether the source looks like a Kafka before 2.8.
@@ -74,10 +63,10 @@ impl Testbed {
                 new_cluster(&mut random, false, keeps_events),
                 new_cluster(&mut random, seed.is_multiple_of(2), keeps_events),
             ],
-            transport: Rc::new(Transport::new(Random::stream(seed, "tasks"))),
+            world: Rc::new(World::new(Random::stream(seed, "tasks"))),
             tasks: OrdMap::new(),
             queue,
-            in_flight: OrdMap::new(),
+            exchanges: Default::default(),
             next_id: 0,
             has_faults: false,
             hides_topic_ids: random.chance(1, 4),
@@ -90,12 +79,12 @@ impl Testbed {
     }
 
     pub(super) fn now(&self) -> u64 {
-        self.transport.now.get()
+        self.world.transport.waiting().now
     }
 
-    pub(super) fn spawn<F: Future<Output = ()> + 'static>(&mut self, task: impl FnOnce(Rc<Transport>) -> F) -> TaskId {
+    pub(super) fn spawn<F: Future<Output = ()> + 'static>(&mut self, task: impl FnOnce(Rc<World>) -> F) -> TaskId {
         self.next_id += 1;
-        self.tasks.insert(TaskId(self.next_id), task(Rc::clone(&self.transport)).boxed_local());
+        self.tasks.insert(TaskId(self.next_id), task(Rc::clone(&self.world)).boxed_local());
         self.poll_tasks();
         TaskId(self.next_id)
     }
@@ -113,11 +102,11 @@ impl Testbed {
     pub(super) fn execute<T: 'static>(
         &mut self,
         max_us: u64,
-        command: impl AsyncFnOnce(&Transport) -> T + 'static,
+        command: impl AsyncFnOnce(&World) -> T + 'static,
     ) -> Checked<Option<T>> {
         let result = Rc::new(RefCell::new(None));
         let slot = Rc::clone(&result);
-        let task = self.spawn(async move |transport| _ = slot.replace(Some(command(&transport).await)));
+        let task = self.spawn(async move |world| _ = slot.replace(Some(command(&world).await)));
 
         let deadline = self.now() + max_us;
         while self.is_running(task) && self.now() < deadline {
@@ -175,7 +164,7 @@ impl Testbed {
         let running = usize::from(self.is_source_lost)..self.clusters.len();
         let times = self.clusters[running.clone()].iter().filter_map(|cluster| cluster.queue.next_time());
         let now = times.chain(self.queue.next_time()).fold(until, u64::min).max(self.now());
-        self.transport.now.set(now);
+        self.world.transport.waiting().now = now;
 
         for at in running.clone() {
             self.clusters[at].now = now;
@@ -216,14 +205,16 @@ impl Testbed {
         self.tasks.retain(|_, task| poll_until_idle(Pin::new(task)).is_pending());
 
         let now = self.now();
-        for (time, reply) in self.transport.timers.take() {
+        let timers = std::mem::take(&mut self.world.transport.waiting().timers);
+        for (time, reply) in timers {
             self.queue.push(time, Scheduled::Reply(reply, None));
         }
-        for note in self.transport.notes.take() {
+        for note in self.world.notes.take() {
             self.log(format_args!("mirror: {note}"));
         }
 
-        for call in self.transport.calls.take() {
+        let calls = std::mem::take(&mut self.world.transport.waiting().calls);
+        for call in calls {
             // The sender sees a broken connection, and the request arrives long after its successors.
             if self.has_faults && self.random.chance(1, 150) {
                 self.break_connection(call.reply.clone());
@@ -239,32 +230,11 @@ impl Testbed {
         if call.cluster == SOURCE && self.is_source_lost {
             return self.break_connection(call.reply);
         }
-        let Some(machine) = self.route(&call) else { return self.break_connection(call.reply) };
 
-        let supported = ListenerType::Broker.supported_versions(call.request.api()).expect("a broker serves the API");
-        let version = call.request.max_version().min(*supported.end());
-        self.next_id += 1;
-
-        let cluster = &mut self.clusters[call.cluster];
-        let crashes = cluster.machines[machine].crashes();
-        self.in_flight.insert(self.next_id, InFlight { cluster: call.cluster, machine, crashes, reply: call.reply });
-
-        cluster.probes.client_id = call.client_id;
-        cluster.probe(machine, ADMIN, Purpose::Call(self.next_id), version, &call.request.build(version));
-        cluster.finish_event();
-    }
-
-    fn route(&mut self, call: &Call) -> Option<usize> {
-        let machine = match call.route {
-            Route::Client(Target::Any) => return self.clusters[call.cluster].pick_reachable(),
-            Route::Client(Target::Broker(node)) => {
-                self.clusters[call.cluster].machines.iter().position(|machine| machine.node_id() == node)?
-            }
-            Route::Leader(topic, index) => {
-                self.clusters[call.cluster].leader_of(self.find_log(call.cluster, topic, index)?.topic_id, index)?
-            }
-        };
-        self.clusters[call.cluster].is_reachable(machine).then_some(machine)
+        let at = call.cluster;
+        if let Err(reply) = self.exchanges[at].deliver(&mut self.clusters[at], call) {
+            self.break_connection(reply);
+        }
     }
 
     fn break_connection(&mut self, reply: Reply) {
@@ -274,28 +244,18 @@ impl Testbed {
 
     /// Takes the output of a cluster.
     fn collect(&mut self, at: usize) -> Checked {
-        for (id, mut response) in std::mem::take(&mut self.clusters[at].probes.replies) {
-            let Some(InFlight { reply, .. }) = self.in_flight.remove(&id) else { continue };
-            if self.has_faults && self.random.chance(1, 150) {
+        for (reply, response) in self.exchanges[at].collect(&mut self.clusters[at]) {
+            let is_lost = self.has_faults && self.random.chance(1, 150);
+            let Some(mut response) = response.filter(|_| !is_lost) else {
                 self.break_connection(reply);
                 continue;
-            }
+            };
 
             if let (ResponseBody::Metadata(metadata), true) = (&mut response, at == SOURCE && self.hides_topic_ids) {
                 metadata.topics.iter_mut().for_each(|topic| topic.topic_id = TopicId::ZERO);
             }
             let time = self.now() + self.random.between(50, 3_000);
             self.queue.push(time, Scheduled::Reply(reply, Some(Box::new(response))));
-        }
-
-        let has_ended = |call: &InFlight| {
-            let machine = &self.clusters[call.cluster].machines[call.machine];
-            !machine.is_running() || machine.crashes() != call.crashes
-        };
-        let broken = Vec::from_iter(self.in_flight.iter().filter(|(_, call)| has_ended(call)).map(|(id, _)| *id));
-        for id in broken {
-            let call = self.in_flight.remove(&id).expect("the call is in flight");
-            self.break_connection(call.reply);
         }
 
         let cluster = &mut self.clusters[at];

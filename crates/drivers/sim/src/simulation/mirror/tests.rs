@@ -7,8 +7,8 @@ use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Status};
 use super::super::host::Host;
 use super::super::network::Fault;
 use super::testbed::TaskId;
-use super::transport::SOURCE;
 use super::workload::{Application, COMPACTED, OUTPUT, TRIMMED};
+use super::world::SOURCE;
 use super::{Mirroring, NAME, SECOND_US};
 
 /// A move without faults, whose applications and mirror are running.
@@ -76,10 +76,8 @@ impl Running {
     }
 
     fn differences(&mut self) -> Vec<(String, Difference)> {
-        let verify = self
-            .mirroring
-            .testbed
-            .execute(60 * SECOND_US, async |transport| ottla_mirror::verify(transport, NAME).await);
+        let verify =
+            self.mirroring.testbed.execute(60 * SECOND_US, async |world| ottla_mirror::verify(world, NAME).await);
         let comparisons = verify.unwrap().unwrap().unwrap().into_iter();
         comparisons
             .filter_map(|(partition, comparison)| Some((partition.topic.to_string(), comparison.difference?)))
@@ -183,8 +181,8 @@ fn compaction_that_overtakes_a_copy_fails_it() {
 #[test]
 fn a_promotion_is_refused_while_applications_run_and_the_copy_continues() {
     let mut running = Running::new();
-    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |transport| {
-        ottla_mirror::await_standstill(transport, NAME, Duration::from_secs(3), false).await
+    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |world| {
+        ottla_mirror::await_standstill(world, NAME, Duration::from_secs(3), false).await
     });
 
     let Some(Err(Error::Blocked(reasons))) = standstill.unwrap() else { panic!("the source is busy") };
@@ -199,17 +197,17 @@ fn a_write_after_the_check_stops_the_promotion_and_the_waiting_process_continues
     let mut running = Running::new();
     running.stop_applications();
     running.wait(6);
-    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |transport| {
-        ottla_mirror::await_standstill(transport, NAME, Duration::from_secs(3), false).await
+    let standstill = running.mirroring.testbed.execute(60 * SECOND_US, async |world| {
+        ottla_mirror::await_standstill(world, NAME, Duration::from_secs(3), false).await
     });
     let standstill = standstill.unwrap().unwrap().unwrap();
 
-    running.applications.push(running.mirroring.testbed.spawn(|transport| Application::Processor.run(transport)));
+    running.applications.push(running.mirroring.testbed.spawn(|world| Application::Processor.run(world)));
     running.wait(1);
     let promotion = running
         .mirroring
         .testbed
-        .execute(60 * SECOND_US, async |transport| ottla_mirror::promote(transport, NAME, standstill).await);
+        .execute(60 * SECOND_US, async |world| ottla_mirror::promote(world, NAME, standstill).await);
     assert!(matches!(promotion, Ok(Some(Err(Error::Blocked(_))))));
 
     let refused = running.mirroring.status().unwrap().unwrap();
@@ -236,7 +234,7 @@ fn the_checks_and_verify_notice_a_write_after_the_promotion() {
     running.mirroring.switch_over().unwrap();
     assert_eq!(running.differences(), []);
 
-    running.mirroring.testbed.spawn(|transport| Application::Processor.run(transport));
+    running.mirroring.testbed.spawn(|world| Application::Processor.run(world));
     running.wait(2);
     assert_eq!(running.mirroring.check_equality().unwrap_err().name, "wrong-copy");
     assert!(matches!(running.differences()[..], [(_, Difference::WrittenAfterPromotion(_)), ..]));

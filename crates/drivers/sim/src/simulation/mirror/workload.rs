@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
-use ottla_client_core::{Request, Target, VersionedRequest};
+use ottla_client_core::{CoordinatorType, Request, Target, VersionedRequest, requests};
 use ottla_engine::metadata::{OFFSETS_TOPIC, TRANSACTION_TOPIC};
 use ottla_mirror::Environment as _;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
@@ -14,12 +14,13 @@ use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, D
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{
-    AddPartitionsToTxnRequest, DeleteRecordsRequest, EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest,
-    OffsetCommitRequest, ProduceRequest,
+    AddPartitionsToTxnRequest, DeleteRecordsRequest, EndTxnRequest, InitProducerIdRequest, OffsetCommitRequest,
+    ProduceRequest,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, RecordHeader, Records};
 
-use super::transport::{Route, SOURCE, Transport};
+use super::super::transport::Route;
+use super::world::{SOURCE, World};
 
 /// The application commits its position in `INPUT` after it has written to `OUTPUT`.
 pub(super) const INPUT: &str = "input";
@@ -30,11 +31,11 @@ pub(super) const TRIMMED: &str = "trimmed";
 pub(super) const TOPICS: [&str; 4] = [INPUT, OUTPUT, COMPACTED, TRIMMED];
 pub(super) const GROUP: &str = "application";
 
-pub(super) const TIMEOUT_MS: i32 = 2_000;
+const TIMEOUT_MS: i32 = 2_000;
 pub(super) const MAX_PARTITIONS: i32 = 3;
 const ANY: Route = Route::Client(Target::Any);
 
-impl Transport {
+impl World {
     /// Returns `None` if there is no response in time.
     pub(super) async fn request<R: Request>(
         &self,
@@ -43,15 +44,15 @@ impl Transport {
         version: i16,
         request: R,
     ) -> Option<R::Response> {
-        let response = pin!(self.send(cluster, route, None, VersionedRequest::at_most(version, request)));
-        match select(response, self.sleep(Duration::from_secs(3))).await {
+        let response = pin!(self.transport.send(cluster, route, None, VersionedRequest::at_most(version, request)));
+        match select(response, self.transport.sleep(Duration::from_secs(3))).await {
             Either::Left((response, _)) => R::response(response?),
             Either::Right(_) => None,
         }
     }
 
     async fn think(&self, max_ms: u64) {
-        self.sleep(Duration::from_millis(self.below(max_ms))).await;
+        self.transport.sleep(Duration::from_millis(self.below(max_ms))).await;
     }
 
     fn pick_partition(&self) -> (&'static str, i32) {
@@ -97,7 +98,7 @@ impl Transport {
     /// Runs one transaction with a new producer epoch, which also aborts an unfinished one.
     async fn transact(&self, id: &str) -> Option<()> {
         let coordinator = Route::Leader(TRANSACTION_TOPIC, 0);
-        self.request(SOURCE, ANY, 3, FindCoordinatorRequest { key: id.into(), key_type: 1, ..Default::default() })
+        self.request(SOURCE, ANY, 3, requests::find_coordinator(CoordinatorType::Transaction, vec![id.into()], 3))
             .await?;
         let init = InitProducerIdRequest {
             transactional_id: Some(id.into()),
@@ -145,7 +146,7 @@ impl Transport {
     async fn process(&self) -> Option<()> {
         let input_end = self.produce((INPUT, 0), None).await?;
         let output_end = self.produce((OUTPUT, 0), None).await?;
-        self.request(SOURCE, ANY, 3, FindCoordinatorRequest { key: GROUP.into(), ..Default::default() }).await?;
+        self.request(SOURCE, ANY, 3, requests::find_coordinator(CoordinatorType::Group, vec![GROUP.into()], 3)).await?;
 
         let partitions = vec![OffsetCommitRequestPartition {
             committed_offset: input_end,
@@ -187,14 +188,14 @@ impl Application {
         [Self::Writer, Self::Transactional("first"), Self::Transactional("second"), Self::Processor];
 
     /// Runs until its task is killed.
-    pub(super) async fn run(self, transport: Rc<Transport>) {
+    pub(super) async fn run(self, world: Rc<World>) {
         loop {
             match self {
-                Self::Writer => transport.write().await,
-                Self::Transactional(id) => transport.transact(id).await,
-                Self::Processor => transport.process().await,
+                Self::Writer => world.write().await,
+                Self::Transactional(id) => world.transact(id).await,
+                Self::Processor => world.process().await,
             };
-            transport.think(400).await;
+            world.think(400).await;
         }
     }
 }

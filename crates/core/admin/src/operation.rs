@@ -3,62 +3,70 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::{Either, select};
 use futures_util::{StreamExt as _, stream};
-use ottla_client_core::{Target, VersionedRequest};
+use ottla_client_core::{Request, Target, VersionedRequest};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
-use tokio::time::{Instant, sleep, timeout_at};
 
-use super::{Admin, Request};
-use crate::{Error, Result};
+use crate::admin::{Admin, typed};
+use crate::error::{Error, Result};
 
 /// The outcome of a call for each of its items, such as partitions or groups. Every requested item has an entry.
 pub type Results<K, V> = BTreeMap<K, Result<V>>;
 
 /// Bounds how long one request occupies a broker.
-pub(super) const ITEMS_PER_REQUEST: usize = 1_000;
+pub(crate) const ITEMS_PER_REQUEST: usize = 1_000;
+/// Keeps a request below the number of records that a controller writes at once. Such requests are sent one by one.
+pub(crate) const CHANGES_PER_REQUEST: usize = 200;
 /// Maximum number of in-flight requests per call.
-pub(super) const CONCURRENT_REQUESTS: usize = 32;
+pub(crate) const CONCURRENT_REQUESTS: usize = 32;
 /// The backoff before the first retry. It is short, because most transient errors end as soon as a broker has applied a
 /// metadata change.
 const FIRST_BACKOFF: Duration = Duration::from_millis(10);
 
 /// A typed call in progress.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Operation<'a> {
-    pub(super) admin: &'a Admin,
+pub(crate) struct Operation<'a> {
+    pub(crate) admin: &'a Admin,
     /// A description of the call, used in its timeout error.
     name: &'static str,
-    deadline: Instant,
+    /// As an uptime.
+    deadline: Duration,
 }
 
 impl Admin {
-    pub(super) fn operation(&self, name: &'static str) -> Operation<'_> {
-        let timeout = Duration::from_millis(self.config().default_api_timeout_ms.into());
-        Operation { admin: self, name, deadline: Instant::now() + timeout }
+    pub(crate) fn operation(&self, name: &'static str) -> Operation<'_> {
+        Operation { admin: self, name, deadline: self.env.uptime() + self.api_timeout() }
+    }
+
+    /// Returns `default.api.timeout.ms`.
+    #[must_use]
+    pub fn api_timeout(&self) -> Duration {
+        Duration::from_millis(self.config().default_api_timeout_ms.into())
     }
 }
 
 impl Operation<'_> {
     /// Returns the same operation, with a deadline at most `limit` from now.
-    pub(super) fn limited_to(self, limit: Duration) -> Self {
-        Self { deadline: self.deadline.min(Instant::now() + limit), ..self }
+    pub(crate) fn limited_to(self, limit: Duration) -> Self {
+        Self { deadline: self.deadline.min(self.admin.env.uptime() + limit), ..self }
     }
 
     /// Returns how long a broker may work on a request, so that its response still arrives in time.
-    pub(super) fn timeout_ms(self) -> i32 {
+    pub(crate) fn timeout_ms(self) -> i32 {
         let request_timeout = Duration::from_millis(self.admin.config().client.request_timeout_ms.into());
-        let left = self.deadline.saturating_duration_since(Instant::now()).min(request_timeout);
+        let left = self.time_left().min(request_timeout);
         i32::try_from(left.as_millis() * 9 / 10).unwrap_or(i32::MAX).max(1)
     }
 
     /// Sends one request that has the same form in every version.
-    pub(super) async fn call<R: Request>(self, target: Target, request: R) -> Result<R::Response> {
+    pub(crate) async fn call<R: Request>(self, target: Target, request: R) -> Result<R::Response> {
         self.within_deadline(self.admin.call(target, request)).await
     }
 
     /// Sends one request, built for the highest common version up to `max_version`.
-    pub(super) async fn call_with<R: Request>(
+    pub(crate) async fn call_with<R: Request>(
         self,
         target: Target,
         max_version: i16,
@@ -68,22 +76,22 @@ impl Operation<'_> {
     }
 
     /// Sends one request of the type `R`, which was built by [`ottla_client_core::requests`].
-    pub(super) async fn call_versioned<R: Request>(
+    pub(crate) async fn call_versioned<R: Request>(
         self,
         target: Target,
         request: VersionedRequest,
     ) -> Result<R::Response> {
-        self.call_body(target, request).await.and_then(super::typed::<R>)
+        self.call_body(target, request).await.and_then(typed::<R>)
     }
 
     /// Sends one request whose API is not known at compile time.
-    pub(super) async fn call_body(self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
+    pub(crate) async fn call_body(self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
         self.within_deadline(self.admin.call_versioned(target, request)).await
     }
 
     /// Repeats `attempt` while it fails with a transient error, until the deadline passes. `attempt` receives the
     /// number of failed attempts so far.
-    pub(super) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
+    pub(crate) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
         let mut result = attempt(0).await;
         let mut failures = 0;
         while result.as_ref().is_err_and(is_transient) && self.back_off(&mut failures).await {
@@ -94,7 +102,7 @@ impl Operation<'_> {
 
     /// Sends each item to the broker that `locate` returns for it, with up to `per_request` items in a request. Items
     /// that fail with a transient error are located and sent again.
-    pub(super) async fn route<K, V, L, S>(
+    pub(crate) async fn route<K, V, L, S>(
         self,
         items: impl IntoIterator<Item = K>,
         per_request: usize,
@@ -147,23 +155,34 @@ impl Operation<'_> {
         results
     }
 
-    /// Counts a failure and waits for the next attempt. Returns false at once if the backoff would end after the
-    /// deadline.
-    pub(super) async fn back_off(self, failures: &mut u32) -> bool {
+    /// Counts a failure and waits for the next attempt. Returns false at once if there is none, or if the backoff
+    /// would end after the deadline.
+    pub(crate) async fn back_off(self, failures: &mut u32) -> bool {
         let max = Duration::from_millis(self.admin.config().client.retry_backoff_max_ms.into());
         let backoff = FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(*failures)).min(max);
         *failures = failures.saturating_add(1);
 
-        let has_time = Instant::now() + backoff < self.deadline;
+        let has_time = self.admin.retries && backoff < self.time_left();
         if has_time {
-            sleep(backoff).await;
+            self.admin.env.sleep(backoff).await;
         }
         has_time
     }
 
+    fn time_left(self) -> Duration {
+        if self.admin.retries {
+            self.deadline.saturating_sub(self.admin.env.uptime())
+        } else {
+            self.admin.api_timeout()
+        }
+    }
+
     async fn within_deadline<T>(self, call: impl Future<Output = Result<T>>) -> Result<T> {
         // Boxed, because a request body is large and every caller's future would include it.
-        timeout_at(self.deadline, Box::pin(call)).await.unwrap_or_else(|_| Err(self.timed_out()))
+        match select(Box::pin(call), self.admin.env.sleep(self.time_left())).await {
+            Either::Left((result, _)) => result,
+            Either::Right(_) => Err(self.timed_out()),
+        }
     }
 
     fn timed_out(self) -> Error {
@@ -171,9 +190,28 @@ impl Operation<'_> {
     }
 }
 
+/// Returns the values of all items.
+///
+/// # Errors
+/// The first error of an item.
+pub fn all<K: Ord, V, E>(results: BTreeMap<K, Result<V, E>>) -> Result<BTreeMap<K, V>, E> {
+    results.into_iter().map(|(key, result)| Ok((key, result?))).collect()
+}
+
+/// Returns the value of a call with one item.
+///
+/// # Errors
+/// The error of that item.
+///
+/// # Panics
+/// If the call had no item.
+pub fn only<K, V, E>(results: BTreeMap<K, Result<V, E>>) -> Result<V, E> {
+    results.into_values().next().expect("a call has a result for each item")
+}
+
 /// Returns whether a later attempt may succeed. The errors in `FINAL` are retriable according to the protocol, but are
 /// final results for an admin call.
-pub(super) fn is_transient(error: &Error) -> bool {
+pub(crate) fn is_transient(error: &Error) -> bool {
     const FINAL: [ErrorCode; 6] = [
         ErrorCode::UnknownTopicOrPartition,
         ErrorCode::UnknownTopicId,
@@ -188,17 +226,17 @@ pub(super) fn is_transient(error: &Error) -> bool {
 }
 
 /// Returns the error for an item that a response omits.
-pub(super) fn omitted() -> Error {
+pub(crate) fn omitted() -> Error {
     Error::Broker { code: ErrorCode::UnknownServerError, message: Some("the response omits a requested item".into()) }
 }
 
 /// Awaits the requests, with a bounded number in flight, and returns their outcomes in any order.
-pub(super) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> {
+pub(crate) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> {
     stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).collect().await
 }
 
 /// Returns exactly one result per item, whatever the response contains.
-pub(super) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K, V>>) -> Results<K, V> {
+pub(crate) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K, V>>) -> Results<K, V> {
     let results = items.into_iter().map(|item| {
         let result = match &mut response {
             Ok(results) => results.remove(&item).unwrap_or_else(|| Err(omitted())),

@@ -1,5 +1,6 @@
 //! Inspects and aborts transactions (KIP-664). Inspecting needs Kafka 3.0.
 
+use ottla_client_core::CoordinatorType;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{self, flatten, nest};
 use ottla_protocol::ids::{NodeId, Offset, ProducerId, ProducerIdAndEpoch, Timestamp};
@@ -9,10 +10,9 @@ use ottla_protocol::messages::{
     describe_producers_response,
 };
 
-use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Results, omitted};
-use super::routing::Coordinator;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::operation::{ITEMS_PER_REQUEST, Results, omitted};
 
 /// The transaction timeout in the InitProducerId request that fences a producer. No transaction uses this timeout, but
 /// it must be within the broker's limit.
@@ -100,7 +100,7 @@ impl Admin {
             });
             Ok(results.collect())
         };
-        operation.on_coordinators(Coordinator::Transaction, ids, ITEMS_PER_REQUEST, send).await
+        operation.on_coordinators(CoordinatorType::Transaction, ids, ITEMS_PER_REQUEST, send).await
     }
 
     /// Returns the producers that have recently written to each partition.
@@ -137,7 +137,7 @@ impl Admin {
             };
             Error::check(operation.call(target, request).await?.error_code, None)
         };
-        operation.on_coordinator(Coordinator::Transaction, transactional_id, send).await
+        operation.on_coordinator(CoordinatorType::Transaction, transactional_id, send).await
     }
 
     /// Writes an abort marker for a producer to one partition, bypassing the coordinator.

@@ -9,9 +9,9 @@ use ottla_protocol::messages::delete_acls_response::DeleteAclsMatchingAcl;
 use ottla_protocol::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use ottla_protocol::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 
-use super::Admin;
-use super::operation::omitted;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::operation::omitted;
 
 impl Admin {
     /// Creates ACLs. An ACL that already exists is not an error.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_client_core::CoordinatorType;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{self, ShareOffsets, flatten, nest};
 use ottla_protocol::ids::Offset;
@@ -11,10 +12,9 @@ use ottla_protocol::messages::alter_share_group_offsets_request::{
 use ottla_protocol::messages::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
 use ottla_protocol::messages::{AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest};
 
-use super::Admin;
-use super::operation::{Results, complete};
-use super::routing::Coordinator;
-use crate::Error;
+use crate::admin::Admin;
+use crate::error::Error;
+use crate::operation::{Results, complete};
 
 impl Admin {
     /// Returns the start offsets and the lag of each share group. A group that does not exist has none. A partition
@@ -30,7 +30,7 @@ impl Admin {
         };
 
         // One group per request bounds the size of a response.
-        operation.on_coordinators(Coordinator::Group, group_ids, 1, send).await
+        operation.on_coordinators(CoordinatorType::Group, group_ids, 1, send).await
     }
 
     /// Sets start offsets of a share group that has no members, and creates the group if it does not exist. The group
@@ -65,7 +65,7 @@ impl Admin {
             let topics = response.responses.into_iter().map(|it| (it.topic_name, it.partitions));
             Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
         };
-        complete(partitions, operation.on_coordinator(Coordinator::Group, group_id, send).await)
+        complete(partitions, operation.on_coordinator(CoordinatorType::Group, group_id, send).await)
     }
 
     /// Deletes the state of a share group in these topics, so that `share.auto.offset.reset` applies to them again. The
@@ -87,6 +87,6 @@ impl Admin {
             let topics = response.responses.into_iter();
             Ok(topics.map(|it| (it.topic_name, Error::check(it.error_code, it.error_message.as_deref()))).collect())
         };
-        complete(names, operation.on_coordinator(Coordinator::Group, group_id, send).await)
+        complete(names, operation.on_coordinator(CoordinatorType::Group, group_id, send).await)
     }
 }

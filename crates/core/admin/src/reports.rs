@@ -1,9 +1,11 @@
 //! Ottla's extension for reports that no Kafka API offers (ADR 0038).
 
+use ottla_client_core::Target;
 use ottla_common::extension::report::Report;
 use ottla_protocol::ids::NodeId;
 
-use super::{Admin, Result, Target};
+use crate::admin::Admin;
+use crate::error::Result;
 
 impl Admin {
     /// Returns the entries of one broker's report. The request is not retried.

@@ -5,9 +5,9 @@ use ottla_client_core::Target;
 use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use ottla_protocol::messages::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 
-use super::Admin;
-use super::operation::omitted;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::operation::omitted;
 
 impl Admin {
     /// Returns the quotas of all users, client ids and IP addresses. Omits entities of any other type.

@@ -11,9 +11,9 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::{DeleteRecordsRequest, ListOffsetsRequest};
 
-use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Results};
-use crate::Error;
+use crate::admin::Admin;
+use crate::error::Error;
+use crate::operation::{ITEMS_PER_REQUEST, Results};
 
 impl Admin {
     /// Looks up an offset in each partition. The result for a timestamp is `None` if all records are older.
@@ -41,7 +41,9 @@ impl Admin {
         let operation = self.operation("listing offsets");
         let specs = &BTreeMap::from_iter(partitions);
         let send = |target, partitions: Vec<TopicPartition>| async move {
-            let request = requests::list_offsets(partitions.iter().map(|it| (it, None, specs[it])), isolation_level);
+            let epoch = |partition| self.known.as_ref()?.partition(partition)?.leader_epoch;
+            let entries = partitions.iter().map(|partition| (partition, epoch(partition), specs[partition]));
+            let request = requests::list_offsets(entries, isolation_level);
             let request = ListOffsetsRequest { timeout_ms: operation.timeout_ms(), ..request };
             let listed = requests::listed_records(operation.call(target, request).await?);
             Ok(listed.into_iter().map(|(partition, record)| (partition, record.map_err(Error::from))).collect())

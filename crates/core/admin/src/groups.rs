@@ -1,5 +1,6 @@
 //! Lists, describes and deletes groups, and removes their members.
 
+use ottla_client_core::CoordinatorType;
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Target};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
@@ -8,10 +9,9 @@ use ottla_protocol::messages::{
     DeleteGroupsRequest, LeaveGroupRequest, ListGroupsRequest, ShareGroupHeartbeatRequest, StreamsGroupHeartbeatRequest,
 };
 
-use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Results};
-use super::routing::Coordinator;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::operation::{ITEMS_PER_REQUEST, Results};
 
 /// Bounds how long one request occupies the coordinator, and the size of its response.
 const GROUPS_PER_REQUEST: usize = 100;
@@ -39,7 +39,7 @@ impl Admin {
         let found = |target, ids: Vec<String>| async move {
             Ok(ids.into_iter().map(|id| (id, Ok(coordinator(target)))).collect())
         };
-        self.operation("describing groups").on_coordinators(Coordinator::Group, ids, ITEMS_PER_REQUEST, found).await
+        self.operation("describing groups").on_coordinators(CoordinatorType::Group, ids, ITEMS_PER_REQUEST, found).await
     }
 
     /// Describes groups of any type. A group fails with GROUP_ID_NOT_FOUND if it does not exist.
@@ -69,7 +69,7 @@ impl Admin {
             groups.extend(pending.into_iter().map(|id| (id, Err(ErrorCode::GroupIdNotFound.into()))));
             Ok(groups)
         };
-        operation.on_coordinators(Coordinator::Group, ids, GROUPS_PER_REQUEST, send).await
+        operation.on_coordinators(CoordinatorType::Group, ids, GROUPS_PER_REQUEST, send).await
     }
 
     /// Deletes groups with their committed offsets. A group fails with NON_EMPTY_GROUP if it has members, and with
@@ -81,7 +81,7 @@ impl Admin {
             let results = response.results.into_iter();
             Ok(results.map(|it| (it.group_id, Error::check(it.error_code, it.error_message.as_deref()))).collect())
         };
-        operation.on_coordinators(Coordinator::Group, ids, GROUPS_PER_REQUEST, send).await
+        operation.on_coordinators(CoordinatorType::Group, ids, GROUPS_PER_REQUEST, send).await
     }
 
     /// Removes a member from the described group `id`. A running member then loses its partitions, and joins again.

@@ -1,19 +1,19 @@
-//! The brokers and topics of a cluster, from Metadata requests.
+//! Reads the brokers and topics of a cluster.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_client_core::{Target, TopicPartition};
+use ottla_client_core::Target;
 use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 use ottla_protocol::messages::{MetadataRequest, MetadataResponse};
 
-use super::Admin;
-use super::operation::{Operation, Results, complete, concurrently, omitted};
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::description::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
+use crate::error::{Error, Result};
+use crate::operation::{Operation, Results, complete, concurrently, omitted};
 
 /// The first Metadata version that can opt out of topic auto-creation.
 const FIRST_VERSION_WITHOUT_AUTO_CREATION: i16 = 4;
@@ -22,72 +22,23 @@ const FIRST_VERSION_WITH_TAGS: i16 = 9;
 /// How long a call that has changed a topic waits for the brokers to apply the change.
 const PROPAGATION_LIMIT: Duration = Duration::from_secs(2);
 
-/// One broker's view of the cluster.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Metadata {
-    /// The cluster id, if the broker reports one.
-    pub cluster_id: Option<String>,
-    /// The broker that accepts requests for the controller. In a KRaft cluster, this is an arbitrary broker;
-    /// [`Admin::describe_quorum`] names the active controller.
-    pub controller: Option<NodeId>,
-    /// The live brokers, sorted by id.
-    pub brokers: Vec<BrokerDescription>,
-    /// The topics, sorted by name.
-    pub topics: Vec<TopicDescription>,
-}
-
-/// A broker and its advertised address.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerDescription {
-    /// The `node.id`.
-    pub id: NodeId,
-    /// The advertised host.
-    pub host: String,
-    /// The advertised port.
-    pub port: i32,
-    /// The `broker.rack`, if set.
-    pub rack: Option<String>,
-}
-
-/// A topic and its partitions.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TopicDescription {
-    /// The topic name.
-    pub name: Arc<str>,
-    /// The topic id; `None` before Kafka 2.8 (KIP-516).
-    pub id: Option<TopicId>,
-    /// Whether this is an internal topic, such as `__consumer_offsets`.
-    pub is_internal: bool,
-    /// The partitions, sorted by index.
-    pub partitions: Vec<PartitionDescription>,
-}
-
-/// The replicas of a partition.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PartitionDescription {
-    /// The partition index.
-    pub id: PartitionId,
-    /// The leader; `None` if the partition is offline.
-    pub leader: Option<NodeId>,
-    /// The leader epoch; `None` before Kafka 2.1 (KIP-320).
-    pub leader_epoch: Option<LeaderEpoch>,
-    /// The replicas, with the preferred leader first. During a reassignment, the list has both the old and the new
-    /// replicas.
-    pub replicas: Vec<NodeId>,
-    /// The in-sync replicas.
-    pub isr: Vec<NodeId>,
-    /// The replicas whose broker or log directory is offline.
-    pub offline_replicas: Vec<NodeId>,
-}
-
 impl Admin {
     /// Returns the brokers and all topics, with one request.
     ///
     /// # Errors
     /// Fails if no broker responds in time.
     pub async fn metadata(&self) -> Result<Metadata> {
+        self.metadata_of(Target::Any, None).await
+    }
+
+    /// Returns one broker's view of the brokers, and of all topics or those of `names` that exist.
+    ///
+    /// # Errors
+    /// Fails if the broker does not respond in time.
+    pub async fn metadata_of(&self, target: Target, names: Option<Vec<String>>) -> Result<Metadata> {
         let operation = self.operation("fetching the metadata");
-        operation.retry(|_| async move { metadata(operation.request_metadata(Target::Any, None).await?) }).await
+        let names = &names;
+        operation.retry(|_| async move { metadata(operation.request_metadata(target, names.clone()).await?) }).await
     }
 
     /// Like [`Self::metadata`], but also returns the topics that a restore or a mirror hides from clients. Their replicas
@@ -130,48 +81,12 @@ impl Admin {
     }
 }
 
-impl Metadata {
-    /// Returns the topic with this name.
-    #[must_use]
-    pub fn topic(&self, name: &str) -> Option<&TopicDescription> {
-        self.topics.get(self.topics.binary_search_by(|topic| (*topic.name).cmp(name)).ok()?)
-    }
-
-    /// Returns a partition, if it exists.
-    #[must_use]
-    pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionDescription> {
-        self.topic(&partition.topic)?.partition(partition.partition)
-    }
-
-    /// Iterates over the partitions of all topics, in sorted order.
-    pub fn partitions(&self) -> impl Iterator<Item = (TopicPartition, &PartitionDescription)> {
-        self.topics.iter().flat_map(|topic| topic.topic_partitions().zip(&topic.partitions))
-    }
-}
-
-impl TopicDescription {
-    /// Returns the partition with this index.
-    #[must_use]
-    pub fn partition(&self, id: PartitionId) -> Option<&PartitionDescription> {
-        self.partitions.get(self.partitions.binary_search_by_key(&id, |partition| partition.id).ok()?)
-    }
-
-    /// Returns a `TopicPartition` for each partition.
-    pub fn topic_partitions(&self) -> impl Iterator<Item = TopicPartition> {
-        self.partitions.iter().map(|it| TopicPartition { topic: Arc::clone(&self.name), partition: it.id })
-    }
-}
-
 impl Operation<'_> {
-    pub(super) async fn cluster(self) -> Result<Metadata> {
-        self.cluster_of(Target::Any).await
+    pub(crate) async fn cluster(self) -> Result<Metadata> {
+        metadata(self.request_metadata(Target::Any, Some(Vec::new())).await?)
     }
 
-    pub(super) async fn cluster_of(self, target: Target) -> Result<Metadata> {
-        metadata(self.request_metadata(target, Some(Vec::new())).await?)
-    }
-
-    pub(super) async fn topics(self, target: Target, names: Vec<String>) -> Result<Results<String, TopicDescription>> {
+    pub(crate) async fn topics(self, target: Target, names: Vec<String>) -> Result<Results<String, TopicDescription>> {
         let mut topics: Results<_, _> =
             names.iter().map(|name| (name.clone(), Err(ErrorCode::UnknownTopicOrPartition.into()))).collect();
         for described in self.request_metadata(target, Some(names)).await?.topics {
@@ -185,11 +100,15 @@ impl Operation<'_> {
     /// Waits briefly until every broker has applied a change to the named topics, so that the caller's next request
     /// sees the change on any broker. `is_applied` receives one broker's description of a topic, or `None` if that
     /// broker does not know the topic.
-    pub(super) async fn await_propagation(
+    pub(crate) async fn await_propagation(
         self,
         names: &[String],
         is_applied: impl Fn(Option<&TopicDescription>) -> bool,
     ) {
+        if !self.admin.retries || names.is_empty() {
+            return;
+        }
+
         let operation = self.limited_to(PROPAGATION_LIMIT);
         let is_done = &|described: Result<TopicDescription>| match described {
             Ok(topic) => is_applied(Some(&topic)),
@@ -243,7 +162,7 @@ fn checked(response: MetadataResponse) -> Result<MetadataResponse> {
     if response.brokers.is_empty() { Err(ErrorCode::LeaderNotAvailable.into()) } else { Ok(response) }
 }
 
-pub(super) fn node_ids(ids: Vec<i32>) -> Vec<NodeId> {
+pub(crate) fn node_ids(ids: Vec<i32>) -> Vec<NodeId> {
     ids.into_iter().map(NodeId::new).collect()
 }
 
@@ -256,8 +175,9 @@ fn metadata(response: MetadataResponse) -> Result<Metadata> {
         rack: broker.rack,
     });
 
-    // Skip unknown topics, because a topic may be deleted while the broker builds the response.
-    let topics = response.topics.into_iter().filter(|it| it.error_code != ErrorCode::UnknownTopicOrPartition.code());
+    // A topic may be in the middle of its creation or deletion.
+    let absent = [ErrorCode::UnknownTopicOrPartition, ErrorCode::LeaderNotAvailable].map(ErrorCode::code);
+    let topics = response.topics.into_iter().filter(|topic| !absent.contains(&topic.error_code));
     let mut metadata = Metadata {
         cluster_id: response.cluster_id,
         controller: NodeId::from_wire(response.controller_id),

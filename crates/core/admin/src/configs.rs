@@ -1,6 +1,9 @@
 //! Reads and changes the configs of topics, brokers and groups.
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::future::{Ready, ready};
+use std::sync::Arc;
 
 use ottla_client_core::Target;
 use ottla_protocol::ids::NodeId;
@@ -9,9 +12,9 @@ use ottla_protocol::messages::describe_configs_response::DescribeConfigsResource
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
 
-use super::Admin;
-use super::operation::{Results, omitted};
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::operation::{CHANGES_PER_REQUEST, Results, only};
 
 /// Bounds the size of a response, which includes the documentation of every config.
 const RESOURCES_PER_REQUEST: usize = 100;
@@ -19,6 +22,26 @@ const RESOURCES_PER_REQUEST: usize = 100;
 const FIRST_VERSION_WITH_DOCUMENTATION: i16 = 3;
 /// The names of the config types, in order of their wire codes, which start at 1.
 const TYPE_NAMES: [&str; 9] = ["boolean", "string", "int", "short", "long", "double", "list", "class", "password"];
+
+/// The names of configs, each with its new value, or `None` to delete it.
+pub type ConfigChanges = Vec<(String, Option<String>)>;
+
+/// The values of a topic's configs, by name.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TopicConfigs {
+    /// The topic's own configs.
+    pub overrides: BTreeMap<String, String>,
+    /// All its configs, including the cluster's defaults.
+    pub effective: BTreeMap<String, String>,
+}
+
+/// How much a broker says about each config.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Value,
+    /// Also its synonyms and its documentation.
+    Full,
+}
 
 /// A resource that has configs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -106,35 +129,44 @@ impl Admin {
         resources: impl IntoIterator<Item = ConfigResource>,
         names: &[String],
     ) -> Results<ConfigResource, Vec<ConfigEntry>> {
-        let operation = self.operation("describing configs");
-        let locate = |resources: Vec<ConfigResource>, _| async move {
-            Ok(resources.into_iter().map(|it| (it.clone(), Ok(it.target()))).collect())
-        };
+        self.request_configs(resources, names, Detail::Full).await
+    }
 
+    /// Returns only the values of each topic's configs, which makes the responses much smaller.
+    pub async fn describe_topic_configs(&self, topics: Vec<Arc<str>>) -> Results<Arc<str>, TopicConfigs> {
+        let resources = Vec::from_iter(topics.iter().map(|name| ConfigResource::Topic(name.to_string())));
+        let described = self.request_configs(resources, &[], Detail::Value).await;
+        described.into_iter().map(|(topic, entries)| (topic.to_wire().1.into(), entries.map(From::from))).collect()
+    }
+
+    async fn request_configs(
+        &self,
+        resources: impl IntoIterator<Item = ConfigResource>,
+        names: &[String],
+        detail: Detail,
+    ) -> Results<ConfigResource, Vec<ConfigEntry>> {
+        let operation = self.operation("describing configs");
         let send = |target, resources: Vec<ConfigResource>| async move {
             let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
                 let configuration_keys = (!names.is_empty()).then(|| names.to_vec());
                 DescribeConfigsResource { resource_type, resource_name, configuration_keys, ..Default::default() }
             });
 
+            let include_synonyms = detail == Detail::Full;
             let request =
-                DescribeConfigsRequest { resources: requested.collect(), include_synonyms: true, ..Default::default() };
+                DescribeConfigsRequest { resources: requested.collect(), include_synonyms, ..Default::default() };
             let build = move |version| DescribeConfigsRequest {
-                include_documentation: version >= FIRST_VERSION_WITH_DOCUMENTATION,
+                include_documentation: detail == Detail::Full && version >= FIRST_VERSION_WITH_DOCUMENTATION,
                 ..request.clone()
             };
 
             let results =
                 operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
-                    let key = (result.resource_type, result.resource_name);
-                    let resource = resources.iter().find(|resource| resource.to_wire() == key)?;
+                    let resource = find(&resources, (result.resource_type, result.resource_name))?;
                     let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
                     entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
 
-                    Some((
-                        resource.clone(),
-                        Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries),
-                    ))
+                    Some((resource, Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries)))
                 });
             Ok(results.collect())
         };
@@ -147,7 +179,14 @@ impl Admin {
     /// # Errors
     /// INVALID_CONFIG or INVALID_REQUEST for an unknown name, an invalid value, or a config that needs a restart.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<()> {
-        self.send_config_changes(resource, set_or_delete(changes), false).await
+        only(self.send_config_changes([(resource.clone(), set_or_delete(changes))].into(), false).await)
+    }
+
+    /// Like [`Self::alter_configs`], with a result for each topic.
+    pub async fn alter_topic_configs(&self, changes: BTreeMap<Arc<str>, ConfigChanges>) -> Results<Arc<str>, ()> {
+        let changes = changes.iter().map(|(name, it)| (ConfigResource::Topic(name.to_string()), set_or_delete(it)));
+        let results = self.send_config_changes(BTreeMap::from_iter(changes), false).await;
+        results.into_iter().map(|(topic, result)| (topic.to_wire().1.into(), result)).collect()
     }
 
     /// Adds `item` to a config of the type list, or removes it, without overwriting a concurrent change.
@@ -167,7 +206,7 @@ impl Admin {
         let config_operation = if is_listed { APPEND } else { SUBTRACT };
         let config =
             AlterableConfig { name: name.into(), config_operation, value: Some(item.into()), ..Default::default() };
-        self.send_config_changes(resource, vec![config], false).await
+        only(self.send_config_changes([(resource.clone(), vec![config])].into(), false).await)
     }
 
     /// Checks whether [`Self::alter_configs`] would succeed, without changing anything.
@@ -179,27 +218,61 @@ impl Admin {
         resource: &ConfigResource,
         changes: &[(String, Option<String>)],
     ) -> Result<()> {
-        self.send_config_changes(resource, set_or_delete(changes), true).await
+        only(self.send_config_changes([(resource.clone(), set_or_delete(changes))].into(), true).await)
     }
 
     async fn send_config_changes(
         &self,
-        resource: &ConfigResource,
-        configs: Vec<AlterableConfig>,
+        changes: BTreeMap<ConfigResource, Vec<AlterableConfig>>,
         validate_only: bool,
-    ) -> Result<()> {
-        let (resource_type, resource_name) = resource.to_wire();
-        let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
-        let request = &IncrementalAlterConfigsRequest { resources, validate_only, ..Default::default() };
-
+    ) -> Results<ConfigResource, ()> {
         let operation = self.operation("changing configs");
-        let attempt = |_| async move {
-            let result =
-                operation.call(resource.target(), request.clone()).await?.responses.pop().ok_or_else(omitted)?;
-            Error::check(result.error_code, result.error_message.as_deref())
+        let changes = &changes;
+        let send = |target, resources: Vec<ConfigResource>| async move {
+            let mut request = IncrementalAlterConfigsRequest { validate_only, ..Default::default() };
+            for resource in &resources {
+                let (resource_type, resource_name) = resource.to_wire();
+                let configs = changes[resource].clone();
+                let entry = AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() };
+                request.resources.push(entry);
+            }
+
+            let results = operation.call(target, request).await?.responses.into_iter().filter_map(|result| {
+                let resource = find(&resources, (result.resource_type, result.resource_name))?;
+                Some((resource, Error::check(result.error_code, result.error_message.as_deref())))
+            });
+            Ok(results.collect())
         };
-        operation.retry(attempt).await
+
+        let mut results = Results::new();
+        for resources in Vec::from_iter(changes.keys().cloned()).chunks(CHANGES_PER_REQUEST) {
+            results.extend(operation.route(resources.to_vec(), CHANGES_PER_REQUEST, locate, &send).await);
+        }
+        results
     }
+}
+
+impl From<Vec<ConfigEntry>> for TopicConfigs {
+    fn from(entries: Vec<ConfigEntry>) -> Self {
+        let mut configs = Self::default();
+        for entry in entries {
+            let Some(value) = entry.value else { continue };
+            if entry.source == ConfigSource::Topic {
+                configs.overrides.insert(entry.name.clone(), value.clone());
+            }
+            configs.effective.insert(entry.name, value);
+        }
+        configs
+    }
+}
+
+fn locate(resources: Vec<ConfigResource>, _failures: u32) -> Ready<Result<Results<ConfigResource, Target>>> {
+    ready(Ok(resources.into_iter().map(|resource| (resource.clone(), Ok(resource.target()))).collect()))
+}
+
+/// Returns the requested resource that a response names.
+fn find(requested: &[ConfigResource], wire: (i8, String)) -> Option<ConfigResource> {
+    requested.iter().find(|resource| resource.to_wire() == wire).cloned()
 }
 
 fn set_or_delete(changes: &[(String, Option<String>)]) -> Vec<AlterableConfig> {
@@ -271,7 +344,7 @@ impl ConfigSource {
         }
     }
 
-    pub(super) const fn from_wire(source: i8) -> Self {
+    pub(crate) const fn from_wire(source: i8) -> Self {
         match source {
             1 => Self::Topic,
             2 => Self::Broker,

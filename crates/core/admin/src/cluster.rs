@@ -18,10 +18,10 @@ use ottla_protocol::messages::{
     DescribeQuorumRequest,
 };
 
-use super::Admin;
-use super::metadata::BrokerDescription;
-use super::operation::{Results, omitted};
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::description::BrokerDescription;
+use crate::error::{Error, Result};
+use crate::operation::{Results, omitted};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 const FIRST_LOG_DIRS_VERSION_WITH_TAGS: i16 = 2;

@@ -8,8 +8,8 @@ use ottla_protocol::messages::{
     AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 
-use super::Admin;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
 
 /// The listener on which the other voters reach a controller.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -14,10 +14,10 @@ use ottla_protocol::messages::{
     AlterPartitionReassignmentsRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest,
 };
 
-use super::Admin;
-use super::metadata::node_ids;
-use super::operation::Results;
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::error::{Error, Result};
+use crate::metadata::node_ids;
+use crate::operation::Results;
 
 /// A reassignment in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]

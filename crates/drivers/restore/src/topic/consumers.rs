@@ -4,13 +4,14 @@
 //! Under the classic protocol, many keep it: librdkafka does not rebalance, and Java's consumer first retries its
 //! automatic commit for `max.poll.interval.ms`. Such members are removed from their group, and join it again.
 
-use std::io::{Write as _, stderr};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::bail;
-use ottla_client::admin::{GroupDescription, MemberDescription};
-use ottla_client::{Admin, ErrorCode};
-use ottla_operations::text::plural;
+use ottla_admin::Admin;
+use ottla_client_core::{GroupDescription, MemberDescription};
+use ottla_protocol::ErrorCode;
+
+use super::notice::Notice;
+use crate::error::{RestoreError, during, refuse};
 
 /// Three default heartbeat intervals. Under KIP-848, a group's description omits a deleted topic at once, but a member
 /// gives its partitions up only at its next heartbeat.
@@ -38,14 +39,15 @@ pub(super) struct Consumers<'a> {
     pub(super) topic: &'a str,
     /// The groups whose offsets are restored.
     pub(super) readers: Vec<&'a str>,
-    /// A time from which on no visible topic has had the name.
-    pub(super) absent_since: Instant,
+    /// An uptime from which on no visible topic has had the name.
+    pub(super) absent_since: Duration,
+    pub(super) notify: &'a dyn Fn(Notice<'_>),
 }
 
 impl Consumers<'_> {
     /// Waits until no member of a group has a position under the topic's name.
-    pub(super) async fn await_release(&self) -> anyhow::Result<()> {
-        let started = Instant::now();
+    pub(super) async fn await_release(&self) -> Result<(), RestoreError> {
+        let started = self.now();
         let mut is_announced = false;
 
         let mut removal = Removal::Holders;
@@ -58,17 +60,19 @@ impl Consumers<'_> {
             }
 
             let ids = Vec::from_iter(groups.iter().map(|(id, _)| id.escape_debug().to_string())).join(", ");
-            if started.elapsed() >= MAX_WAIT {
-                bail!("the groups {ids} still read the deleted topic, and could skip records. Stop their members");
+            if self.now() - started >= MAX_WAIT {
+                return refuse(format!(
+                    "the groups {ids} still read the deleted topic, and could skip records. Stop their members"
+                ));
             }
             if !is_announced {
-                writeln!(stderr(), "Waiting until these groups have given up their old positions: {ids}")?;
+                (self.notify)(Notice::AwaitsGroups(&ids));
                 is_announced = true;
             }
 
-            if Instant::now() >= removal_at && groups.iter().any(|(id, group)| !self.holders(id, group).is_empty()) {
+            if self.now() >= removal_at && groups.iter().any(|(id, group)| !self.holders(id, group).is_empty()) {
                 for (id, group) in &groups {
-                    self.remove(removal, id, group).await?;
+                    self.remove(removal, id, group).await;
                 }
 
                 removal = match removal {
@@ -76,18 +80,18 @@ impl Consumers<'_> {
                     Removal::Others => Removal::Holders,
                 };
 
-                removal_at = Instant::now() + REMOVAL_INTERVAL;
-                tokio::time::sleep(REACTION_TIME).await;
+                removal_at = self.now() + REMOVAL_INTERVAL;
+                self.admin.environment().sleep(REACTION_TIME).await;
             } else {
-                tokio::time::sleep(POLL_INTERVAL).await;
+                self.admin.environment().sleep(POLL_INTERVAL).await;
             }
         }
     }
 
     /// Makes the classic groups rebalance that do not notice the published topic. If librdkafka has rejoined while the
     /// topic was hidden, it may never assign its partitions.
-    pub(super) async fn await_assignment(&self) -> anyhow::Result<()> {
-        let started = Instant::now();
+    pub(super) async fn await_assignment(&self) -> Result<(), RestoreError> {
+        let started = self.now();
         let mut removal_at = started + REACTION_TIME;
         loop {
             let mut groups = active_groups(self.admin).await?;
@@ -96,18 +100,20 @@ impl Consumers<'_> {
                 return Ok(());
             }
 
-            if started.elapsed() >= MAX_WAIT {
+            if self.now() - started >= MAX_WAIT {
                 let ids = Vec::from_iter(groups.iter().map(|(id, _)| id.escape_debug().to_string())).join(", ");
-                bail!("the groups {ids} subscribe to the topic, but do not read it yet. Restart their members");
+                return refuse(format!(
+                    "the groups {ids} subscribe to the topic, but do not read it yet. Restart their members"
+                ));
             }
 
-            if Instant::now() >= removal_at {
+            if self.now() >= removal_at {
                 for (id, group) in groups.iter().filter(|(_, group)| group.state == "Stable") {
-                    self.remove_members(id, group, group.members.iter().collect()).await?;
+                    self.remove_members(id, group, group.members.iter().collect()).await;
                 }
-                removal_at = Instant::now() + REMOVAL_INTERVAL;
+                removal_at = self.now() + REMOVAL_INTERVAL;
             }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            self.admin.environment().sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -133,45 +139,42 @@ impl Consumers<'_> {
         let may_subscribe = |member: &MemberDescription| {
             member.subscription.is_empty() || member.subscription.iter().any(|topic| **topic == *self.topic)
         };
-        self.absent_since.elapsed() < MIN_WAIT && group.members.iter().any(may_subscribe)
+        self.now() - self.absent_since < MIN_WAIT && group.members.iter().any(may_subscribe)
     }
 
-    async fn remove(&self, removal: Removal, id: &str, group: &GroupDescription) -> anyhow::Result<()> {
+    async fn remove(&self, removal: Removal, id: &str, group: &GroupDescription) {
         let holders = self.holders(id, group);
         let members = match removal {
             Removal::Holders => holders,
-            Removal::Others if holders.is_empty() => return Ok(()),
+            Removal::Others if holders.is_empty() => return,
             Removal::Others => group.members.iter().filter(|member| !holders.contains(member)).collect(),
         };
-        self.remove_members(id, group, members).await
+        self.remove_members(id, group, members).await;
     }
 
-    async fn remove_members(
-        &self,
-        id: &str,
-        group: &GroupDescription,
-        members: Vec<&MemberDescription>,
-    ) -> anyhow::Result<()> {
-        let name = id.escape_debug();
+    async fn remove_members(&self, id: &str, group: &GroupDescription, members: Vec<&MemberDescription>) {
         let mut removed = 0_usize;
         for member in members {
             match self.admin.remove_group_member(id, group, &member.id).await {
                 Ok(()) => removed += 1,
                 Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {}
-                Err(error) => writeln!(stderr(), "Warning: cannot make a member of {name} rejoin: {error}")?,
+                Err(error) => (self.notify)(Notice::KeptMember { group: id, error: &error }),
             }
         }
 
         if removed > 0 {
-            writeln!(stderr(), "Made {} of the group {name} rejoin.", plural(removed, "member"))?;
+            (self.notify)(Notice::RemovedMembers { group: id, count: removed });
         }
-        Ok(())
+    }
+
+    fn now(&self) -> Duration {
+        self.admin.environment().uptime()
     }
 }
 
 /// Returns the groups with members that have positions. Those of a broker that is down move to another one.
-async fn active_groups(admin: &Admin) -> anyhow::Result<Vec<(String, GroupDescription)>> {
-    let listed = admin.list_groups().await?.into_values().flatten().flatten();
+async fn active_groups(admin: &Admin) -> Result<Vec<(String, GroupDescription)>, RestoreError> {
+    let listed = admin.list_groups().await.map_err(during("list the groups"))?.into_values().flatten().flatten();
     let active = listed.filter(|group| group.state.as_deref() != Some("Empty") && group.protocol_type != "share");
 
     let mut groups = Vec::new();
@@ -180,7 +183,7 @@ async fn active_groups(admin: &Admin) -> anyhow::Result<Vec<(String, GroupDescri
             Ok(group) => groups.push((id, group)),
             Err(error)
                 if matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::GroupAuthorizationFailed)) => {}
-            Err(error) => bail!("cannot describe the group {}: {error}", id.escape_debug()),
+            Err(error) => return Err(during(format_args!("describe the group {}", id.escape_debug()))(error)),
         }
     }
     Ok(groups)

@@ -1,16 +1,21 @@
 //! Creates and deletes topics, and adds partitions to them.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_protocol::messages::create_topics_response::CreatableTopicResult;
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
 
-use super::operation::{Operation, Results, omitted};
-use super::{Admin, ConfigEntry, ConfigSource};
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::configs::{ConfigEntry, ConfigSource};
+use crate::error::{Error, Result};
+use crate::operation::{CHANGES_PER_REQUEST, Operation, Results, omitted, only};
 
 /// The first DeleteTopics version that can identify a topic by its id (KIP-516).
 const FIRST_DELETE_VERSION_WITH_IDS: i16 = 6;
@@ -19,7 +24,7 @@ const FIRST_DELETE_VERSION_WITH_IDS: i16 = 6;
 /// these defaults requires Kafka 2.4 or later (KIP-464).
 #[derive(Debug, Clone, PartialEq)]
 #[must_use]
-pub struct NewTopic(CreatableTopic);
+pub struct NewTopic(pub(crate) CreatableTopic);
 
 /// A topic that was created.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,10 +78,16 @@ impl Admin {
     /// TOPIC_ALREADY_EXISTS if the topic exists, even if this call created it in an attempt whose response was lost.
     /// The controller can also return other errors, such as INVALID_REPLICATION_FACTOR or INVALID_CONFIG.
     pub async fn create_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
+        only(self.create_topics(vec![topic]).await)
+    }
+
+    /// Like [`Self::create_topic`], with a result for each topic.
+    pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Results<Arc<str>, CreatedTopic> {
         let operation = self.operation("creating the topic");
-        let created = operation.create_topic(&topic, false).await?;
-        operation.await_propagation(&[topic.0.name], |it| it.is_some()).await;
-        Ok(created)
+        let results = operation.create_topics(topics, false).await;
+
+        operation.await_propagation(&succeeded(&results), |topic| topic.is_some()).await;
+        results
     }
 
     /// Checks whether a topic could be created, without creating it.
@@ -84,8 +95,12 @@ impl Admin {
     /// # Errors
     /// As for [`Self::create_topic`].
     pub async fn validate_topic(&self, topic: NewTopic) -> Result<CreatedTopic> {
-        let validated = self.operation("validating the topic").create_topic(&topic, true).await?;
-        Ok(CreatedTopic { id: None, ..validated })
+        only(self.validate_topics(vec![topic]).await)
+    }
+
+    /// Like [`Self::validate_topic`], with a result for each topic.
+    pub async fn validate_topics(&self, topics: Vec<NewTopic>) -> Results<Arc<str>, CreatedTopic> {
+        self.operation("validating the topic").create_topics(topics, true).await
     }
 
     /// Deletes a topic with its records, and waits up to 2 s for all brokers to apply the deletion.
@@ -94,7 +109,7 @@ impl Admin {
     /// UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. The call succeeds despite this error if an earlier
     /// attempt got no response, because that attempt may have deleted the topic.
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
-        self.delete_topics(vec![name.to_owned()]).await.remove(name).expect("each topic has a result")
+        only(self.delete_topics(vec![name.to_owned()]).await)
     }
 
     /// Like [`Self::delete_topic`], with a result for each topic.
@@ -120,11 +135,29 @@ impl Admin {
         };
         let results = operation.change_each_once(ErrorCode::UnknownTopicOrPartition, names, send).await;
 
-        let deleted = Vec::from_iter(results.iter().filter(|(_, it)| it.is_ok()).map(|(name, _)| name.clone()));
-        if !deleted.is_empty() {
-            operation.await_propagation(&deleted, |it| it.is_none()).await;
-        }
+        operation.await_propagation(&succeeded(&results), |topic| topic.is_none()).await;
         results
+    }
+
+    /// Deletes topics by id (KIP-516), so that a newer topic with the same name stays.
+    ///
+    /// # Errors
+    /// The first error of a topic. One that is gone already is no error.
+    pub async fn delete_topics_by_id(&self, ids: &[TopicId]) -> Result<()> {
+        let operation = self.operation("deleting the topic");
+        for ids in ids.chunks(CHANGES_PER_REQUEST) {
+            let send = |target| async move {
+                let topic = |id: &TopicId| DeleteTopicState { name: None, topic_id: *id, ..Default::default() };
+                let topics = ids.iter().map(topic).collect();
+                let request = DeleteTopicsRequest { topics, timeout_ms: operation.timeout_ms(), ..Default::default() };
+
+                let results = operation.call(target, request).await?.responses;
+                let mut remaining = results.iter().filter(|it| it.error_code != ErrorCode::UnknownTopicId.code());
+                remaining.try_for_each(|result| Error::check(result.error_code, result.error_message.as_deref()))
+            };
+            operation.on_controller(send).await?;
+        }
+        Ok(())
     }
 
     /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change.
@@ -165,31 +198,46 @@ impl Operation<'_> {
         Error::check(result.error_code, result.error_message.as_deref())
     }
 
-    async fn create_topic(self, topic: &NewTopic, validate_only: bool) -> Result<CreatedTopic> {
-        self.on_controller(|target| async move {
-            let topics = vec![topic.0.clone()];
+    async fn create_topics(self, topics: Vec<NewTopic>, validate_only: bool) -> Results<Arc<str>, CreatedTopic> {
+        let topics = &BTreeMap::from_iter(topics.into_iter().map(|topic| (Arc::from(&*topic.0.name), topic.0)));
+        let send = |target, names: Vec<Arc<str>>| async move {
+            let topics = names.iter().map(|name| topics[name].clone()).collect();
             let timeout_ms = self.timeout_ms();
             let request = CreateTopicsRequest { topics, timeout_ms, validate_only, ..Default::default() };
-            let result = self.call(target, request).await?.topics.pop().ok_or_else(omitted)?;
-            Error::check(result.error_code, result.error_message.as_deref())?;
 
-            let configs = result.configs.into_iter().flatten().map(|config| ConfigEntry {
-                name: config.name,
-                value: config.value,
-                source: ConfigSource::from_wire(config.config_source),
-                is_read_only: config.read_only,
-                is_sensitive: config.is_sensitive,
-                type_name: None,
-                documentation: None,
-                synonyms: Vec::new(),
-            });
-            Ok(CreatedTopic {
-                configs: configs.collect(),
-                id: (!result.topic_id.is_zero()).then_some(result.topic_id),
-                partitions: (result.num_partitions > 0).then_some(result.num_partitions),
-                replication_factor: (result.replication_factor > 0).then_some(result.replication_factor),
-            })
-        })
-        .await
+            let results = self.call(target, request).await?.topics.into_iter();
+            Ok(results.map(|result| (Arc::from(&*result.name), created_topic(result, validate_only))).collect())
+        };
+
+        let mut results = Results::new();
+        for names in Vec::from_iter(topics.keys().cloned()).chunks(CHANGES_PER_REQUEST) {
+            results.extend(self.items_on_controller(names.to_vec(), &send).await);
+        }
+        results
     }
+}
+
+fn succeeded<K: ToString, V>(results: &Results<K, V>) -> Vec<String> {
+    results.iter().filter(|(_, result)| result.is_ok()).map(|(name, _)| name.to_string()).collect()
+}
+
+fn created_topic(result: CreatableTopicResult, is_validation: bool) -> Result<CreatedTopic> {
+    Error::check(result.error_code, result.error_message.as_deref())?;
+
+    let configs = result.configs.into_iter().flatten().map(|config| ConfigEntry {
+        name: config.name,
+        value: config.value,
+        source: ConfigSource::from_wire(config.config_source),
+        is_read_only: config.read_only,
+        is_sensitive: config.is_sensitive,
+        type_name: None,
+        documentation: None,
+        synonyms: Vec::new(),
+    });
+    Ok(CreatedTopic {
+        configs: configs.collect(),
+        id: (!result.topic_id.is_zero() && !is_validation).then_some(result.topic_id),
+        partitions: (result.num_partitions > 0).then_some(result.num_partitions),
+        replication_factor: (result.replication_factor > 0).then_some(result.replication_factor),
+    })
 }

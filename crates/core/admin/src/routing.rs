@@ -1,42 +1,61 @@
 //! Finds the brokers that serve a request: partition leaders, coordinators, the controller, or all of them.
 
 use std::collections::BTreeSet;
+use std::sync::Mutex;
 
-use ottla_client_core::{Target, TopicPartition};
+use ottla_client_core::{CoordinatorType, Request, Target, TopicPartition, VersionedRequest, requests};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::FindCoordinatorRequest;
-use parking_lot::Mutex;
 
-use super::operation::{ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted};
-use crate::{Error, Result};
+use crate::admin::Admin;
+use crate::description::TopicDescription;
+use crate::error::{Error, Result};
+use crate::operation::{ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted, only};
 
-/// The first FindCoordinator version with several keys (KIP-699).
-const FIRST_BATCHED_VERSION: i16 = 4;
-
-/// The `KeyType` of FindCoordinator.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Coordinator {
-    Group = 0,
-    Transaction = 1,
+impl Admin {
+    /// Sends a request that has no typed call to the leaders of partitions. `build` receives all of a leader's items in
+    /// their order, and `read` returns their results.
+    pub async fn call_leaders<R: Request, K: Ord + Clone, V>(
+        &self,
+        items: impl IntoIterator<Item = K>,
+        partition_of: fn(&K) -> &TopicPartition,
+        build: impl Fn(&[K]) -> VersionedRequest,
+        read: impl Fn(&[K], R::Response) -> Result<Results<K, V>>,
+    ) -> Results<K, V> {
+        let operation = self.operation("a request to a leader");
+        let send = |target, items: Vec<K>| {
+            let response = operation.call_versioned::<R>(target, build(&items));
+            let read = &read;
+            async move { read(&items, response.await?) }
+        };
+        operation.on_leaders(items, usize::MAX, partition_of, send).await
+    }
 }
 
 impl Operation<'_> {
     /// Sends each item to the leader of its partition.
-    pub(super) async fn on_leaders<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
+    pub(crate) async fn on_leaders<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
         self,
         items: impl IntoIterator<Item = K>,
         per_request: usize,
         partition_of: fn(&K) -> &TopicPartition,
         send: impl Fn(Target, Vec<K>) -> S,
     ) -> Results<K, V> {
-        let locate = |items: Vec<K>, _| async move {
+        let locate = |items: Vec<K>, failures| async move {
+            if failures == 0
+                && let Some(known) = &self.admin.known
+            {
+                let leader = |partition: &TopicPartition| {
+                    leader_of(known.topic(&partition.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?, partition)
+                };
+                return Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect());
+            }
+
             let names: BTreeSet<_> = items.iter().map(|item| partition_of(item).topic.to_string()).collect();
             let topics = self.topics(Target::Any, names.into_iter().collect()).await?;
             let leader = |partition: &TopicPartition| {
                 let topic = topics.get(&*partition.topic).ok_or_else(omitted)?.as_ref().map_err(Error::clone)?;
-                let leader = topic.partition(partition.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?.leader;
-                leader.map(Target::Broker).ok_or(Error::from(ErrorCode::LeaderNotAvailable))
+                leader_of(topic, partition)
             };
             Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect())
         };
@@ -59,9 +78,9 @@ impl Operation<'_> {
     }
 
     /// Sends each group id or transactional id to its coordinator.
-    pub(super) async fn on_coordinators<V, S: Future<Output = Result<Results<String, V>>>>(
+    pub(crate) async fn on_coordinators<V, S: Future<Output = Result<Results<String, V>>>>(
         self,
-        coordinator: Coordinator,
+        coordinator: CoordinatorType,
         keys: impl IntoIterator<Item = String>,
         per_request: usize,
         send: impl Fn(Target, Vec<String>) -> S,
@@ -88,9 +107,9 @@ impl Operation<'_> {
     }
 
     /// Sends one request to the coordinator of a group id or transactional id.
-    pub(super) async fn on_coordinator<T, S: Future<Output = Result<T>>>(
+    pub(crate) async fn on_coordinator<T, S: Future<Output = Result<T>>>(
         self,
-        coordinator: Coordinator,
+        coordinator: CoordinatorType,
         key: &str,
         send: impl Fn(Target) -> S,
     ) -> Result<T> {
@@ -103,26 +122,26 @@ impl Operation<'_> {
     }
 
     /// Sends one request to the controller.
-    pub(super) async fn on_controller<T, S: Future<Output = Result<T>>>(self, send: impl Fn(Target) -> S) -> Result<T> {
+    pub(crate) async fn on_controller<T, S: Future<Output = Result<T>>>(self, send: impl Fn(Target) -> S) -> Result<T> {
         let send = &send;
         self.retry(|failures| async move { send(self.controller(failures).await?).await }).await
     }
 
     /// Like [`Self::change_each_once`], for a request with one change.
-    pub(super) async fn change_once<S: Future<Output = Result<()>>>(
+    pub(crate) async fn change_once<S: Future<Output = Result<()>>>(
         self,
         repeated: ErrorCode,
         send: impl Fn(Target) -> S,
     ) -> Result<()> {
         let send = &send;
         let send = |target, _| async move { Ok(Results::from([((), send(target).await)])) };
-        self.change_each_once(repeated, [()], send).await.remove(&()).expect("each item has a result")
+        only(self.change_each_once(repeated, [()], send).await)
     }
 
     /// Like [`Self::items_on_controller`], for changes that cannot be made twice. `repeated` is the error that the
     /// controller returns if a change has already been made. That error counts as success if an earlier attempt timed
     /// out or lost its connection, because the controller may have executed that attempt.
-    pub(super) async fn change_each_once<K: Ord + Clone, S: Future<Output = Result<Results<K, ()>>>>(
+    pub(crate) async fn change_each_once<K: Ord + Clone, S: Future<Output = Result<Results<K, ()>>>>(
         self,
         repeated: ErrorCode,
         items: impl IntoIterator<Item = K>,
@@ -133,7 +152,7 @@ impl Operation<'_> {
         let attempt = |target, items: Vec<K>| async move {
             let mut results = complete(items.clone(), send(target, items).await);
 
-            let mut may_be_done = may_be_done.lock();
+            let mut may_be_done = may_be_done.lock().expect("nothing panics under this lock");
             for (item, result) in &mut results {
                 match result.as_ref().err().and_then(Error::code) {
                     Some(code) if code == repeated && may_be_done.contains(item) => *result = Ok(()),
@@ -149,7 +168,7 @@ impl Operation<'_> {
     }
 
     /// Sends requests for the items to the controller, in batches.
-    pub(super) async fn items_on_controller<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
+    pub(crate) async fn items_on_controller<K: Ord + Clone, V, S: Future<Output = Result<Results<K, V>>>>(
         self,
         items: impl IntoIterator<Item = K>,
         send: impl Fn(Target, Vec<K>) -> S,
@@ -163,7 +182,7 @@ impl Operation<'_> {
 
     /// Sends a request to every live broker. If a broker fails with a transient error, the request is sent to all
     /// brokers again, because the others may have taken over that broker's groups and transactions.
-    pub(super) async fn on_all_brokers<V, S: Future<Output = Result<V>>>(
+    pub(crate) async fn on_all_brokers<V, S: Future<Output = Result<V>>>(
         self,
         send: impl Fn(Target) -> S,
     ) -> Result<Results<NodeId, V>> {
@@ -198,22 +217,18 @@ impl Operation<'_> {
     async fn controller(self, failures: u32) -> Result<Target> {
         let controller = if failures == 0 { None } else { self.cluster().await?.controller };
         // With KRaft, the metadata names an arbitrary broker, which may be one that this client avoids.
-        Ok(controller.and_then(|it| self.admin.probe.route(Target::Broker(it)).ok()).unwrap_or(Target::Any))
+        Ok(controller.filter(|broker| !self.admin.env.avoids(*broker)).map_or(Target::Any, Target::Broker))
     }
 
     /// Locates all keys, or only the first if the broker predates KIP-699.
-    async fn find_coordinators(self, coordinator: Coordinator, keys: Vec<String>) -> Result<Results<String, Target>> {
+    async fn find_coordinators(
+        self,
+        coordinator: CoordinatorType,
+        keys: Vec<String>,
+    ) -> Result<Results<String, Target>> {
         let first = keys.first().cloned().unwrap_or_default();
         let requested = keys.clone();
-        let key = first.clone();
-        let build = move |version| {
-            let request = FindCoordinatorRequest { key_type: coordinator as i8, ..Default::default() };
-            if version >= FIRST_BATCHED_VERSION {
-                FindCoordinatorRequest { coordinator_keys: keys.clone(), ..request }
-            } else {
-                FindCoordinatorRequest { key: key.clone(), ..request }
-            }
-        };
+        let build = move |version| requests::find_coordinator(coordinator, keys.clone(), version);
 
         let response = self.call_with(Target::Any, i16::MAX, build).await?;
         let located = |code, message: Option<String>, node| {
@@ -227,4 +242,9 @@ impl Operation<'_> {
         let found = found.map(|it| (it.key, located(it.error_code, it.error_message, it.node_id)));
         Ok(complete(requested, Ok(found.collect())))
     }
+}
+
+fn leader_of(topic: &TopicDescription, partition: &TopicPartition) -> Result<Target> {
+    let partition = topic.partition(partition.partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+    Ok(Target::Broker(partition.leader.ok_or(ErrorCode::LeaderNotAvailable)?))
 }
