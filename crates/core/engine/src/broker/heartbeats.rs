@@ -15,8 +15,8 @@ use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
 use super::channel::Purpose;
-use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
+use super::storage::log_dirs::LogDirs;
 use crate::config::BalancerConfig;
 use crate::context::{Context, Timer};
 use crate::metadata::{ConfigResource, MetadataCause, layers};

@@ -27,8 +27,8 @@ use ottla_protocol::messages::broker_registration_request::{self, BrokerRegistra
 
 use super::channel::Purpose;
 use super::heartbeats::Heartbeats;
-use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
+use super::storage::log_dirs::LogDirs;
 use crate::config::{BalancerConfig, Listener, NodeConfig};
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;

@@ -9,7 +9,7 @@ use ottla_protocol::ids::{NodeId, TopicId};
 use super::Broker;
 use super::deletions::Removal;
 use crate::broker::shared::BrokerState;
-use crate::broker::{retention, tiered};
+use crate::broker::storage::{retention, tiered};
 use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::interface::effect::{Effect, SecurityChange};

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use ottla_common::log::{LogId, ScrubReport, StorageError, StorageErrorKind};
 
 use super::Broker;
-use crate::broker::repairs::{Finding, report_damage};
+use crate::broker::storage::repairs::{Finding, report_damage};
 use crate::context::Context;
 use crate::interface::event::DamageChange;
 use crate::replica::Replica;

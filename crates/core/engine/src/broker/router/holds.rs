@@ -4,7 +4,7 @@ use ottla_common::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::ResponseBody;
 
 use super::Broker;
-use crate::broker::retention::apply_to_all;
+use crate::broker::storage::retention::apply_to_all;
 use crate::context::Context;
 use crate::interface::peer::CallId;
 

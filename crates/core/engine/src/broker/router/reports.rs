@@ -11,7 +11,7 @@ use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::records::{CheckedRecords, ValidationError};
 
 use super::Broker;
-use crate::broker::retention;
+use crate::broker::storage::retention;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
 use crate::metadata::{HostedPartition, OFFSETS_TOPIC, topic_config};

@@ -9,10 +9,10 @@ use ottla_protocol::messages::{AssignReplicasToDirsResponse, ResponseBody};
 
 use super::Broker;
 use crate::broker::channel::Purpose;
-use crate::broker::dir_assignments;
-use crate::broker::fetchers::LeaderProgress;
+use crate::broker::replication::dir_assignments;
+use crate::broker::replication::fetchers::LeaderProgress;
+use crate::broker::replication::withdrawals::Reason;
 use crate::broker::shared::BrokerState;
-use crate::broker::withdrawals::Reason;
 use crate::context::Context;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::event::{Cause, EventKind};

@@ -1,4 +1,4 @@
-//! Acts on the [`stalls`](crate::broker::stalls) that a sample has found.
+//! Acts on the [`stalls`](crate::broker::replication::stalls) that a sample has found.
 
 use alloc::vec;
 use alloc::vec::Vec;

@@ -13,8 +13,8 @@ use ottla_common::memory::StateKind;
 use ottla_protocol::ids::Timestamp;
 
 use super::Broker;
-use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
+use crate::broker::storage::remote::RemoteStatus;
 use crate::config::NodeConfig;
 use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::coordinators::transaction::TransactionReport;

@@ -4,8 +4,8 @@ use ottla_common::extension::status::BrokerCondition;
 use ottla_common::log::{LogId, StartupScan};
 
 use super::Broker;
-use crate::broker::coordinators::request_producer_ids;
 use crate::broker::lifecycle;
+use crate::broker::requests::coordinators::request_producer_ids;
 use crate::broker::shared::BrokerState;
 use crate::context::{Context, Timer};
 use crate::interface::effect::{Effect, Response};
