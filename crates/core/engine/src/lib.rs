@@ -22,9 +22,10 @@
 //!   them.
 //! - `controller` manages topics, brokers, configs, ACLs, users and quotas. It runs unclean recovery (ADR 0009) and
 //!   self-healing (ADR 0034). It is active only while this node leads the quorum.
+//! - `coordinators` has the group, transaction and share coordinators, and the runtime that they share (ADR 0013).
 //! - `partitions` serves the requests on partition logs: produce, fetch (ADR 0016), queries, and share-partitions (ADR
 //!   0023).
-//! - `coordinators` has the group, transaction and share coordinators, and the runtime that they share (ADR 0013).
+//! - `calls` sends requests to the leaders of partitions, and has the clients of the coordinators.
 //! - `replica` is one partition replica: its offsets, acknowledgements, flushes and high watermark. A leader tracks the
 //!   ISR, and a follower truncates and appends (ADR 0030, ADR 0031).
 //! - `describe` has the handlers that only read the metadata image.
@@ -44,6 +45,7 @@ extern crate alloc;
 pub mod api;
 mod broker;
 pub mod budget;
+mod calls;
 pub mod config;
 mod context;
 mod controller;

@@ -14,9 +14,9 @@ use ottla_protocol::messages::{
 };
 
 use super::{Fixture, fetch_as, fetch_with_log_start};
+use crate::calls::persister::StateOperation;
+use crate::calls::persister::messages::StateApi;
 use crate::controller::tests::cluster::Cluster;
-use crate::coordinators::share_state::StateOperation;
-use crate::coordinators::share_state::messages::StateApi;
 use crate::interface::input::Input;
 use crate::metadata::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::Offset;
 
-use super::values::{DeliveryState, StateBatch};
+use crate::calls::persister::values::{DeliveryState, StateBatch};
 
 /// Merges `changes` into `stored`, which is sorted and disjoint, and drops all offsets below `start_offset`.
 pub(super) fn merge(stored: &mut Vec<StateBatch>, changes: &[StateBatch], start_offset: Option<Offset>) {

@@ -1,16 +1,14 @@
 //! The share coordinator (KIP-932), which stores the delivery state of the share-partitions in every
 //! `__share_group_state` partition that this node leads. It runs on the [coordinator runtime](super::shard).
 //!
-//! Its clients are brokers, through their [persister](super::persister). The group coordinator initializes and deletes
-//! the state of a share-partition, and the partition's leader reads and writes it. A new *state epoch* fences the
-//! leader's cached state when the offsets are reset, and a new *leader epoch* fences the previous leader.
+//! Its clients are brokers, through their [persister](crate::calls::persister). The group coordinator initializes and
+//! deletes the state of a share-partition, and the partition's leader reads and writes it. A new *state epoch* fences
+//! the leader's cached state when the offsets are reset, and a new *leader epoch* fences the previous leader.
 
 mod batches;
 mod cleanup;
-pub(crate) mod messages;
 mod record;
 mod shard;
-mod values;
 
 use alloc::vec::Vec;
 
@@ -19,15 +17,14 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 
 use crate::api::ShareStateBody;
+use crate::calls::persister::StoredState;
+use crate::calls::persister::messages::{self, PartitionResult};
 use crate::context::{Context, PartialResponses};
 use crate::coordinators::shard::Runtime;
 use crate::coordinators::survey::Survey;
 use crate::interface::input::RequestId;
 use crate::metadata::SharePartitionKey;
 
-pub(crate) use values::{DeliveryState, ShareState, StateBatch, StateOperation, StoredState};
-
-use messages::PartitionResult;
 use shard::{Completion, ShareShard};
 
 /// The state of all share-partitions that this node coordinates.

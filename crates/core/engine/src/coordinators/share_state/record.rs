@@ -13,7 +13,7 @@ use ottla_protocol::wire::EncodeError;
 use ottla_protocol::wire::UnknownTags;
 
 use super::batches::merge;
-use super::values::{StateBatch, batches_from_wire, batches_to_wire};
+use crate::calls::persister::values::{StateBatch, batches_from_wire, batches_to_wire};
 use crate::coordinators::shard::Record;
 use crate::metadata::SharePartitionKey;
 

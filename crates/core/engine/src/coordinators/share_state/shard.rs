@@ -13,9 +13,9 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 
 use super::cleanup::LogUsage;
-use super::messages::{PartitionResult, StateApi};
 use super::record::{Change, Header, State, StateRecord};
-use super::values::{ShareState, StateOperation, StoredState};
+use crate::calls::persister::messages::{PartitionResult, StateApi};
+use crate::calls::persister::values::{ShareState, StateOperation, StoredState};
 use crate::config::NodeConfig;
 use crate::context::{Context, PartialResponses};
 use crate::coordinators::shard::{LogEntry, Shard, ShardHandle, Write, WriteOptions};

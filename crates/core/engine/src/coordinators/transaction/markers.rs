@@ -17,9 +17,9 @@ use ottla_protocol::records::TransactionResult;
 
 use super::{TransactionCoordinator, Transactions};
 use crate::api::ENTRIES_PER_STEP;
+use crate::calls::leader_calls::CallItem;
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::CallItem;
 use crate::interface::event::PartitionName;
 use crate::interface::peer::{CallId, Link};
 use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, locate};

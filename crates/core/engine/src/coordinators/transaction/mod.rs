@@ -32,8 +32,8 @@ use ottla_common::memory::StateKind;
 use ottla_common::remote::LastTransaction;
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
 
+use crate::calls::leader_calls::LeaderCalls;
 use crate::context::PartialResponses;
-use crate::coordinators::leader_calls::LeaderCalls;
 use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
 use crate::interface::input::RequestId;
 use crate::primitives::time::Mono;

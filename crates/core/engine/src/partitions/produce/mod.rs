@@ -34,8 +34,8 @@ use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::TopicProduceData;
 use ottla_protocol::records::{CheckedBatch, CheckedRecords, ValidationError};
 
+use crate::calls::verifier::{Verdicts, Verifier};
 use crate::context::{Context, Timer};
-use crate::coordinators::verifier::{Verdicts, Verifier};
 use crate::interface::effect::Effect;
 use crate::interface::input::{ConnectionId, Origin, Request, RequestId};
 use crate::primitives::id_map::IdMap;

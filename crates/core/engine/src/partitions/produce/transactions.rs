@@ -9,8 +9,8 @@ use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::records::ProducerBatch;
 
 use super::PendingProduce;
+use crate::calls::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, WriteRequest};
 use crate::context::Context;
-use crate::coordinators::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, WriteRequest};
 use crate::replica::{Replicas, TransactionCheck};
 
 /// The first Produce version in which the partition leader, instead of the producer, adds partitions to the

@@ -30,10 +30,10 @@ use ottla_common::extension::problem::{NodeProblem, ShareProblem};
 use ottla_common::log::{LogId, Ticket};
 use ottla_protocol::ids::Offset;
 
+use crate::calls::persister::{Persister, SharePartitionKey};
 use crate::config::NodeConfig;
 use crate::config::share_partition::Settings;
 use crate::context::Context;
-use crate::coordinators::persister::{Persister, SharePartitionKey};
 use crate::interface::input::RequestId;
 use crate::metadata::Image;
 use crate::metadata::share_settings::of as settings;

@@ -8,7 +8,7 @@ use ottla_common::log::{LogId, Ticket};
 use ottla_protocol::ids::LeaderEpoch;
 
 use super::partition::SharePartition;
-use crate::coordinators::persister::SharePartitionKey;
+use crate::calls::persister::SharePartitionKey;
 use crate::interface::input::RequestId;
 
 #[derive(Debug, Default)]

@@ -9,7 +9,7 @@ use core::ops::Range;
 
 use ottla_protocol::ids::Offset;
 
-use crate::coordinators::persister::{DeliveryState, StateBatch};
+use crate::calls::persister::{DeliveryState, StateBatch};
 use crate::primitives::time::Mono;
 
 /// The state of a record.

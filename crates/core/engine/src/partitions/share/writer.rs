@@ -11,7 +11,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 
 use super::window::{State, Window};
-use crate::coordinators::persister::{ShareState, StateOperation};
+use crate::calls::persister::{ShareState, StateOperation};
 use crate::interface::input::RequestId;
 use crate::primitives::time::Mono;
 

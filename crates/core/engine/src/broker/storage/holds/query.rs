@@ -14,9 +14,9 @@ use ottla_common::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
 use ottla_common::log::LogId;
 use ottla_protocol::messages::{ReadShareGroupStateSummaryRequest, RequestBody, ResponseBody};
 
+use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
 use crate::coordinators::survey::logs_of;
 use crate::interface::peer::{CallId, Link};
 use crate::metadata::{Image, OFFSETS_TOPIC, SHARE_STATE_TOPIC, coordinator_log};

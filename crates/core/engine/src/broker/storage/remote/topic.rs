@@ -24,9 +24,9 @@ use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ProduceRequest,
 use ottla_protocol::records::{BatchBuilder, BatchView, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
 
 use super::segments::Segments;
+use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
 use crate::interface::peer::{CallId, Link};
 use crate::metadata::Image;
 

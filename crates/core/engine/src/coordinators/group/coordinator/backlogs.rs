@@ -21,9 +21,9 @@ use ottla_protocol::messages::{OffsetFetchRequest, RequestBody, ResponseBody};
 use super::list_offsets::{self, ListedOffsets};
 use super::{GroupCoordinator, Groups};
 use crate::api::ENTRIES_PER_STEP;
+use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
 use crate::interface::peer::{CallId, Link};
 use crate::metadata::{Image, OFFSETS_TOPIC, coordinator_log};
 

@@ -50,9 +50,9 @@ use ottla_protocol::messages::DeleteGroupsResponse;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use crate::api::{Api, GroupBody};
+use crate::calls::verifier::Verifier;
 use crate::context::{Context, PartialResponses};
 use crate::coordinators::shard::{Runtime, ShardHandle, ShardMemory};
-use crate::coordinators::verifier::Verifier;
 use crate::interface::input::{Request, RequestId};
 use crate::primitives::random::Random;
 use crate::replica::{MarkerSlot, Replicas};

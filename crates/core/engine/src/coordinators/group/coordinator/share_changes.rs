@@ -10,10 +10,10 @@ use ottla_protocol::ids::TopicId;
 
 use super::completion::{Completion, Purpose};
 use super::{GroupCoordinator, Groups, Shared};
+use crate::calls::persister::{Persister, SharePartitionKey, StateOperation, StateRequester};
 use crate::context::Context;
 use crate::coordinators::group::modern::{Environment, Outcome};
 use crate::coordinators::group::share::StateOperations;
-use crate::coordinators::persister::{Persister, SharePartitionKey, StateOperation, StateRequester};
 use crate::interface::event::Cause;
 
 /// The changes in progress, and the work for the persister.

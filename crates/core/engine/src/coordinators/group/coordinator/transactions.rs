@@ -18,12 +18,10 @@ use super::completion::Completion;
 use super::lookups::Committer;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::{Api as _, txn_offset_commit_error};
+use crate::calls::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, Verifier, WriteRequest};
 use crate::context::Context;
 use crate::coordinators::group::offsets::{self, Admission, PendingResponse};
 use crate::coordinators::shard::{Write, WriteKind};
-use crate::coordinators::verifier::{
-    ClientProtocol, Verdicts, Verification, VerificationError, Verifier, WriteRequest,
-};
 use crate::interface::event::Cause;
 use crate::interface::input::{Request, RequestId};
 use crate::metadata::{Image, TopicIds, Viewer, locate};

@@ -22,10 +22,10 @@ use ottla_protocol::messages::{ShareGroupStatePartitionMetadataKey, ShareGroupSt
 use super::{Context, DurableState, Pending, ShareGroup};
 use crate::api::ApiError;
 use crate::budget::Growth;
+use crate::calls::persister::StateOperation;
 use crate::coordinators::group::assign::Partitions;
 use crate::coordinators::group::modern::{AnyGroup as _, Change, Outcome, Trigger};
 use crate::coordinators::group::text_bytes;
-use crate::coordinators::share_state::StateOperation;
 use crate::metadata::image::{Topic, Topics};
 
 /// The delay before a failed initialization is started again.

@@ -26,7 +26,7 @@ use super::driver::{TestNode, batch, values};
 use super::groups::code;
 use super::share_state::GROUP;
 use super::{produce, produced, share_state};
-use crate::coordinators::share_state::StateOperation;
+use crate::calls::persister::StateOperation;
 use crate::interface::effect::Effect;
 use crate::interface::input::{ConnectionId, Input, RequestId};
 use crate::metadata::tests::driver::alter_config_request;

@@ -15,11 +15,11 @@ use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use ottla_protocol::messages::{ProduceRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::TargetCompression;
 
+use crate::calls::leader_calls::CallItem;
+use crate::calls::persister::SharePartitionKey;
 use crate::config::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX, DEAD_LETTERS_ALLOWED};
 use crate::config::{NodeConfig, TopicConfig};
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::CallItem;
-use crate::coordinators::persister::SharePartitionKey;
 use crate::interface::peer::Link;
 use crate::metadata::share_settings::accepts_dead_letters;
 use crate::metadata::{Image, topic_config};

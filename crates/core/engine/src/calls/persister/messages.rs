@@ -69,7 +69,7 @@ macro_rules! nest {
 }
 
 /// Returns a request's API, group and operations.
-pub(super) fn parse_request(body: ShareStateBody) -> (StateApi, Arc<str>, Vec<RequestedOperation>) {
+pub(crate) fn parse_request(body: ShareStateBody) -> (StateApi, Arc<str>, Vec<RequestedOperation>) {
     match body {
         ShareStateBody::InitializeShareGroupState(body) => {
             let operations = flatten!(body.topics, |partition| {
@@ -203,7 +203,7 @@ impl StateApi {
         }
     }
 
-    pub(super) fn response(self, results: &[PartitionResult]) -> ResponseBody {
+    pub(crate) fn response(self, results: &[PartitionResult]) -> ResponseBody {
         let failed = StoredState::default();
         macro_rules! response {
             ($name:ident, $module:ident::$topic:ident $(, |$it:ident| { $($field:ident: $value:expr),+ })?) => {{

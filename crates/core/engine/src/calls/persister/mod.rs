@@ -4,6 +4,9 @@
 //! An operation is retried until it has a final result, or for [`RETRY_TIMEOUT_MS`]. If it fails with
 //! COORDINATOR_NOT_AVAILABLE, it may still take effect. Concurrent operations on one share-partition may be reordered.
 
+pub(crate) mod messages;
+pub(crate) mod values;
+
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
@@ -13,18 +16,17 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
+use self::messages::StateApi;
 use crate::api::ENTRIES_PER_STEP;
+use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
-use crate::coordinators::share_state::StoredState;
-use crate::coordinators::share_state::messages::{self, StateApi};
 use crate::interface::input::RequestId;
 use crate::interface::peer::{CallId, Link};
 use crate::metadata::{Image, SHARE_STATE_TOPIC, coordinator_log};
 use crate::primitives::time::Mono;
 
-pub(crate) use crate::coordinators::share_state::{DeliveryState, ShareState, StateBatch, StateOperation};
+pub(crate) use self::values::{DeliveryState, ShareState, StateBatch, StateOperation, StoredState};
 pub(crate) use crate::metadata::SharePartitionKey;
 
 /// How long an operation is retried. This outlasts a coordinator's failover, but not a client's request timeout.

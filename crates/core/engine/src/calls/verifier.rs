@@ -17,9 +17,9 @@ use ottla_protocol::messages::add_partitions_to_txn_response::AddPartitionsToTxn
 use ottla_protocol::messages::{AddPartitionsToTxnRequest, RequestBody, ResponseBody};
 
 use crate::api::ENTRIES_PER_STEP;
+use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
 use crate::interface::event::PartitionName;
 use crate::interface::input::RequestId;
 use crate::interface::peer::{CallId, Link};

@@ -17,7 +17,7 @@ pub(crate) enum DeliveryState {
 
 impl DeliveryState {
     /// Returns `None` for an unknown code. Code 1, Acquired, counts as available, because a lock is not durable.
-    pub(super) const fn from_code(code: i8) -> Option<Self> {
+    pub(crate) const fn from_code(code: i8) -> Option<Self> {
         match code {
             0 | 1 => Some(Self::Available),
             2 => Some(Self::Acknowledged),
@@ -44,10 +44,10 @@ macro_rules! batches_from_wire {
         $batches
             .iter()
             .map(|it| {
-                Some($crate::coordinators::share_state::values::StateBatch {
+                Some($crate::calls::persister::StateBatch {
                     first_offset: ottla_protocol::ids::Offset::new(it.first_offset),
                     last_offset: ottla_protocol::ids::Offset::new(it.last_offset),
-                    state: $crate::coordinators::share_state::values::DeliveryState::from_code(it.delivery_state)?,
+                    state: $crate::calls::persister::DeliveryState::from_code(it.delivery_state)?,
                     delivery_count: it.delivery_count,
                 })
             })
@@ -71,7 +71,7 @@ macro_rules! batches_to_wire {
     };
 }
 
-pub(super) use {batches_from_wire, batches_to_wire};
+pub(crate) use {batches_from_wire, batches_to_wire};
 
 /// The state of a share-partition, or a change to it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
