@@ -10,12 +10,10 @@
 //!
 //! From top to bottom. `cargo xtask check imports` reads this list, and fails if a module imports one above it.
 //!
+//! - `offline` has the tools for a stopped node. They build the snapshot that recovers a lost quorum (ADR 0041), and
+//!   the first snapshot of a cluster that is restored from a backup (ADR 0026).
 //! - `node` is the entry point of every request. It authorizes requests, routes inputs, and passes requests and
 //!   responses between the roles.
-//! - `quorum_recovery` decides whether a lost quorum may be recovered from one node, and builds the snapshot that does
-//!   it (ADR 0041).
-//! - `restore` turns the metadata of a backup into the first snapshot of a new cluster, and limits the offsets of
-//!   groups to the restored records.
 //! - `broker` is the broker role. It registers, applies committed metadata to its replicas and fetches from leaders. It
 //!   also schedules compaction, the scrubber, repairs, moves between log directories and the work on remote storage,
 //!   and detects stalls (ADR 0032). Each of these is a component that owns its state, and only the router connects
@@ -54,12 +52,11 @@ mod describe;
 mod interface;
 pub mod metadata;
 pub mod node;
+mod offline;
 mod partitions;
 mod primitives;
 mod quorum;
-pub mod quorum_recovery;
 mod replica;
-pub mod restore;
 
 pub use coordinators::group;
 pub use interface::effect::{self, Effect, Effects};
@@ -67,6 +64,7 @@ pub use interface::event::{self, Event, EventKind, Observer};
 pub use interface::input::{self, Input};
 pub use interface::{memory, peer};
 pub use node::{Node, NodeSetup};
+pub use offline::{quorum_recovery, restore};
 pub use partitions::share;
 pub use primitives::snapshot_id::SnapshotId;
 pub use primitives::time::{self, Mono, Now};

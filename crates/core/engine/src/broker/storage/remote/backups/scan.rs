@@ -98,7 +98,7 @@ mod tests {
 
     use super::*;
     use crate::metadata::ConfigResource;
-    use crate::restore::{MissingSecret, Source};
+    use crate::offline::restore::{MissingSecret, Source};
 
     #[test]
     fn secret_configs_lose_their_values_and_are_named_by_a_restore() {

@@ -12,12 +12,12 @@ use ottla_protocol::messages::{MetadataRecord, PartitionRecord, ProducerIdsRecor
 use super::refusal::Refusal;
 use super::survivor::Survivor;
 use crate::metadata::{Image, NO_LEADER, Partition};
+use crate::offline::restore::IssuedIds;
 use crate::primitives::snapshot_id::SnapshotId;
 use crate::quorum::raft::batches::VersionedRecord;
 use crate::quorum::raft::state_file::QuorumState;
 use crate::quorum::raft::voters::Voters;
 use crate::quorum::raft::{forced_recovery, snapshot_file};
-use crate::restore::IssuedIds;
 
 /// The lost voters may have changed a partition this many times without the survivor.
 const SKIPPED_PARTITION_EPOCHS: i32 = 100_000;
