@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::messages::RequestBody;
 
-use crate::controller::{ControllerRequest, Requester};
+use crate::interface::controller::{ControllerRequest, Requester};
 use crate::interface::event::Caller;
 use crate::interface::input::Request;
 use crate::metadata::MetadataCause;

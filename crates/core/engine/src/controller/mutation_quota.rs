@@ -4,8 +4,9 @@ use ottla_access::quota::{Limit, QuotaKey, TokenBucket};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::RequestBody;
 
-use super::{Controller, ControllerRequest};
+use super::Controller;
 use crate::api::ApiError;
+use crate::interface::controller::ControllerRequest;
 use crate::metadata::{CoordinatorTopic, MetadataCause};
 use crate::primitives::time::Mono;
 

@@ -10,49 +10,12 @@ use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 use super::leadership::Departure;
 use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
+use crate::interface::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::effect::Effects;
 use crate::interface::event::ControllerOperation;
-use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
 use crate::primitives::time::{Mono, Now};
 use crate::quorum::raft::{AppendError, Raft, VoterChange};
-
-/// The origin of a request, which determines where the response goes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Requester {
-    /// A client of this node's broker.
-    Client(RequestId),
-    /// This node's broker, with its request number.
-    Broker(u64),
-    /// This node, as a standby controller.
-    Node,
-    /// Another node, on the controller listener.
-    Peer(RequestId),
-    /// A client whose request another broker has forwarded in an Envelope.
-    Forwarded(Forwarded),
-}
-
-/// A client's request in an Envelope (KIP-590).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Forwarded {
-    /// The id of the enclosing Envelope request.
-    pub(crate) envelope: RequestId,
-    /// The client's correlation id, which the inner response must echo.
-    pub(crate) correlation_id: i32,
-    /// The API version of the client's request.
-    pub(crate) version: i16,
-}
-
-/// A request to the controller.
-#[derive(Debug, Clone)]
-pub(crate) struct ControllerRequest {
-    pub(crate) from: Requester,
-    /// The cause to report in the resulting metadata events.
-    pub(crate) cause: MetadataCause,
-    /// The API version of the request and its response.
-    pub(crate) version: i16,
-    pub(crate) body: RequestBody,
-}
 
 impl ControllerRequest {
     /// Builds the response that fails the whole request with `error`.
@@ -72,13 +35,6 @@ impl ControllerRequest {
         };
         Some(ControllerResponse { to: self.from, body })
     }
-}
-
-/// A response from the controller.
-#[derive(Debug, Clone)]
-pub(crate) struct ControllerResponse {
-    pub(crate) to: Requester,
-    pub(crate) body: ResponseBody,
 }
 
 /// How many batches an operation may span.

@@ -12,8 +12,9 @@ use ottla_protocol::messages::{
     update_raft_voter_response,
 };
 
-use super::{Controller, ControllerRequest, ControllerResponse};
+use super::Controller;
 use crate::api::ApiError;
+use crate::interface::controller::{ControllerRequest, ControllerResponse};
 use crate::interface::effect::Effects;
 use crate::primitives::time::Now;
 use crate::quorum::raft::Raft;

@@ -1,5 +1,6 @@
-//! The values that the engine exchanges with its driver.
+//! The values that the engine exchanges with its driver, and its roles with each other.
 
+pub(crate) mod controller;
 pub mod effect;
 pub mod event;
 pub mod input;

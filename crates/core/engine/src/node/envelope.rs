@@ -14,7 +14,7 @@ use ottla_protocol::frame::{DecodedRequest, decode_request, encode_response};
 use ottla_protocol::messages::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse, ResponseBody};
 use ottla_protocol::wire::{Message as _, Reader, Writer};
 
-use crate::controller::Forwarded;
+use crate::interface::controller::Forwarded;
 use crate::interface::input::{Origin, Request};
 
 /// Returns the request inside an envelope, with the client's identity.

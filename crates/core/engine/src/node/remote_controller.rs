@@ -19,7 +19,7 @@ use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::messages::{EnvelopeRequest, EnvelopeResponse, RequestBody, ResponseBody};
 
 use crate::api::ApiError;
-use crate::controller::{ControllerRequest, ControllerResponse, Requester};
+use crate::interface::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::effect::{Effect, Effects};
 use crate::interface::input::RequestId;
 use crate::interface::peer::{Call, CallId, Endpoint, Link};

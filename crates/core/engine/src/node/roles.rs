@@ -10,7 +10,8 @@ use ottla_protocol::messages::ResponseBody;
 
 use super::{Io, Node, RunState, envelope};
 use crate::api::ApiError;
-use crate::controller::{Controller, ControllerRequest, ControllerResponse, Requester};
+use crate::controller::Controller;
+use crate::interface::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::effect::{Deferred, Effect, Response};
 use crate::interface::event::{self, Events};
 use crate::interface::input::Input;

@@ -2,7 +2,8 @@
 //! upgrade to a level that the standby does not support.
 
 use super::{Io, Node};
-use crate::controller::{Controller, ControllerRequest, Requester};
+use crate::controller::Controller;
+use crate::interface::controller::{ControllerRequest, Requester};
 use crate::metadata::MetadataCause;
 
 impl Node {

@@ -14,7 +14,7 @@ use crate::broker::replication::fetchers::LeaderProgress;
 use crate::broker::replication::withdrawals::Reason;
 use crate::broker::shared::BrokerState;
 use crate::context::Context;
-use crate::controller::{ControllerRequest, ControllerResponse, Requester};
+use crate::interface::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::event::{Cause, EventKind};
 use crate::interface::input::RequestId;
 use crate::interface::peer::CallId;

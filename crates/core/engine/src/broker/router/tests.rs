@@ -14,7 +14,7 @@ use super::Broker;
 use crate::config::{NodeConfig, Properties};
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::tests::cluster::Cluster;
-use crate::controller::{ControllerRequest, ControllerResponse};
+use crate::interface::controller::{ControllerRequest, ControllerResponse};
 use crate::interface::event::{Cause, Event, Events};
 use crate::metadata::tests::driver::Disk;
 use crate::metadata::{HostedPartition, Image};
