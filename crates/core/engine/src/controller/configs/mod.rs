@@ -1,14 +1,14 @@
 //! IncrementalAlterConfigs and AlterConfigs (KIP-226, KIP-339).
 
+mod validate;
+
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_common::balancer::MAINTENANCE_BROKERS;
-use ottla_common::extension::access::ACCESS_HOLD;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsResponse};
@@ -17,12 +17,8 @@ use ottla_protocol::messages::incremental_alter_configs_response::{self, Increme
 
 use super::{Controller, operation_state};
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
-use crate::config::cordoned::CORDONED_LOG_DIRS;
-use crate::config::{
-    ConfigMap, ConfigType, ConfigValue, ElectionConfig, Layers, MIN_INSYNC_REPLICAS, NodeConfig, REMOTE_STORAGE_URL,
-    Scope, Source, Status, UpdateMode, Validate as _, broker, is_reconfigurable, topic, unprefixed,
-};
-use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType, names};
+use crate::config::{ConfigMap, ConfigType, ConfigValue, ElectionConfig, NodeConfig, Source};
+use crate::metadata::{self, ConfigResource, Image, InternalTopic, MetadataCause, ResourceType};
 
 /// An operation on one config key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -230,7 +226,7 @@ impl Controller {
 
         let records = differences(current, &result);
         self.check_min_insync_replicas(&resource, &records)?;
-        check_access_hold(&resource, &records)?;
+        validate::check_access_hold(&resource, &records)?;
 
         let Some(remaining) = budget.checked_sub(records.len()) else {
             let message = format!("The request changes more than {MAX_RECORDS_PER_OPERATION} values.");
@@ -274,95 +270,6 @@ impl Controller {
             self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
         }
     }
-
-    /// With ELR enabled, `min.insync.replicas` must have a cluster-level value and no broker-level overrides (KIP-966).
-    /// With [automatic replication](super::auto_replication), the brokers agree without a cluster-level value too.
-    fn check_min_insync_replicas(&self, resource: &ConfigResource, records: &[(String, Option<String>)]) -> Outcome {
-        if !self.has_eligible_leader_replicas() {
-            return Ok(());
-        }
-        let Some((_, value)) = records.iter().find(|(name, _)| name == MIN_INSYNC_REPLICAS) else { return Ok(()) };
-
-        let reject = |message| Err(ApiError::new(ErrorCode::InvalidConfig, message));
-        if resource.kind != ResourceType::Broker {
-            Ok(())
-        } else if !resource.name.is_empty() {
-            reject(
-                "Broker-level min.insync.replicas cannot be altered while ELR is enabled: set it for the whole \
-                 cluster.",
-            )
-        } else if value.is_none() && !self.layers().has_auto_replication() {
-            reject("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
-        } else {
-            Ok(())
-        }
-    }
-
-    fn check_resource(&self, code: i8, name: &str) -> Result<ConfigResource, ApiError> {
-        let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
-        let Some(kind) = ResourceType::from_code(code) else {
-            return reject(format!("Unexpected resource type {code}."));
-        };
-
-        match kind {
-            ResourceType::Topic | ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
-                return reject(format!("The name of a {} resource must not be empty.", kind.name()));
-            }
-            ResourceType::Topic if self.image.topics.by_name(name).is_none() => {
-                names::check(name)?;
-                return Err(ApiError::new(
-                    ErrorCode::UnknownTopicOrPartition,
-                    format!("The topic '{name}' does not exist."),
-                ));
-            }
-            ResourceType::Broker if !name.is_empty() => {
-                let is_known = |id| self.image.brokers.contains_key(&id) || self.image.controllers.contains_key(&id);
-                if !name.parse().map(NodeId::new).is_ok_and(is_known) {
-                    return reject(format!("No node with the id '{name}' is registered."));
-                }
-            }
-            ResourceType::BrokerLogger => {
-                return reject(format!("Unknown resource type {code}: log levels need IncrementalAlterConfigs."));
-            }
-            ResourceType::Topic | ResourceType::Broker | ResourceType::ClientMetrics | ResourceType::Group => {}
-        }
-
-        Ok(ConfigResource { kind, name: name.to_string() })
-    }
-
-    /// Validates the combination of all overrides of a resource.
-    fn check_combination(&self, resource: &ConfigResource, overrides: &ConfigMap) -> Outcome {
-        let layers = self.layers();
-        let none = ConfigMap::new();
-        let has_store = self.config.remote_storage.is_enabled();
-
-        let wants_backups = overrides.get("ottla.backup.interval.ms").is_some_and(|ms| ms.trim() != "0");
-        let checked = match resource.kind {
-            ResourceType::Topic => layers.check_topic(overrides, self.image.configs.get(resource), has_store),
-            ResourceType::Broker if wants_backups && !has_store => {
-                Err(format!("Backups need a store. Set {REMOTE_STORAGE_URL} on all brokers and controllers first."))
-            }
-            ResourceType::Broker if resource.name.is_empty() => {
-                Layers { cluster: overrides, ..layers }.check_topic(&none, &none, has_store)
-            }
-            ResourceType::Broker => Layers { broker: overrides, ..layers }.check_topic(&none, &none, has_store),
-            ResourceType::Group => self.config.groups.check_sessions(overrides),
-            ResourceType::BrokerLogger | ResourceType::ClientMetrics => return Ok(()),
-        };
-        checked.map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
-    }
-}
-
-/// A request may only end the hold. By beginning it, an administrator who is no super user would lock themselves out.
-fn check_access_hold(resource: &ConfigResource, records: &[(String, Option<String>)]) -> Outcome {
-    let Some((_, Some(value))) = records.iter().find(|(name, _)| name == ACCESS_HOLD) else { return Ok(()) };
-    if *resource == ConfigResource::cluster() && value.trim().eq_ignore_ascii_case("false") {
-        return Ok(());
-    }
-
-    let message =
-        format!("Only a recovery or a restore sets {ACCESS_HOLD}. To end the hold, unset it for the cluster.");
-    Err(ApiError::new(ErrorCode::InvalidConfig, message))
 }
 
 /// Returns the configs that `new` removes (`None`), and then those that it adds or changes.
@@ -377,29 +284,6 @@ fn differences(current: &ConfigMap, new: &ConfigMap) -> Vec<(String, Option<Stri
     }
 
     changes
-}
-
-/// Checks that the key can be updated dynamically on this resource.
-fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
-    if resource.kind != ResourceType::Broker {
-        return Ok(());
-    }
-
-    let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    match Scope::Broker.update_mode(name) {
-        Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
-        Some(UpdateMode::PerBroker(..)) if resource.name.is_empty() => reject(format!(
-            "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
-        )),
-        Some(_) if !resource.name.is_empty() && has_one_value_per_cluster(name) => {
-            reject(format!("{name} applies to the whole cluster, so it cannot be set for one broker."))
-        }
-        Some(UpdateMode::PerBroker(..) | UpdateMode::ClusterWide(..)) | None => Ok(()),
-    }
-}
-
-fn has_one_value_per_cluster(name: &str) -> bool {
-    broker::is_balancer_property(name) || Scope::Broker.owner(name).is_operation()
 }
 
 /// Computes the overrides that result from an update.
@@ -439,7 +323,7 @@ impl Editor<'_> {
     fn new_value(&self, resource: &ConfigResource, name: &str, change: Change) -> Result<Option<String>, ApiError> {
         let value = match change {
             Change::Delete => {
-                check_changeable(resource, name)?;
+                validate::check_changeable(resource, name)?;
                 return Ok(None);
             }
             Change::Set(value) => value,
@@ -456,24 +340,7 @@ impl Editor<'_> {
             })?,
         };
 
-        check_changeable(resource, name)?;
-        check_value(resource, name, &value)?;
-
-        if name == CORDONED_LOG_DIRS && !self.image.has_cordoning() {
-            let message =
-                format!("{name} requires metadata.version 4.3 or later; upgrade it with `ottla cluster features`.");
-            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
-        }
-
-        if resource.kind == ResourceType::Group {
-            self.check_group_bounds(name, &value)?;
-        }
-
-        if resource.kind == ResourceType::Broker {
-            let checked = self.config.check_runtime_bounds(name, &value);
-            checked.map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
-        }
-
+        validate::check_new_value(resource, name, &value, self.image, self.config)?;
         Ok(Some(value))
     }
 
@@ -502,86 +369,6 @@ impl Editor<'_> {
 
         edit(&mut items);
         Ok(items.join(","))
-    }
-
-    /// Checks that a group override is within this node's configured minimum and maximum (KIP-848).
-    fn check_group_bounds(&self, name: &str, value: &str) -> Outcome {
-        let bounds = self.config.groups.bounds(name).or_else(|| self.config.share_partitions.bounds(name));
-        let (relation, limit) = match bounds.zip(value.trim().parse::<i32>().ok()) {
-            Some((bounds, requested)) if requested < *bounds.start() => ("greater", "min"),
-            Some((bounds, requested)) if requested > *bounds.end() => ("less", "max"),
-            Some(_) | None => return Ok(()),
-        };
-
-        let property = format!(
-            "group.{}",
-            name.replace(".max.ms", ".ms").replacen('.', &format!(".{limit}."), 1).replace(".num.", ".")
-        );
-        Err(ApiError::new(ErrorCode::InvalidConfig, format!("{name} must be {relation} than or equal to {property}")))
-    }
-}
-
-fn check_value(resource: &ConfigResource, name: &str, value: &str) -> Outcome {
-    let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
-    match resource.kind {
-        ResourceType::Topic => topic::check(name, value).map_err(reject),
-        ResourceType::Broker => check_broker_value(name, value),
-        ResourceType::ClientMetrics => check_client_metrics(name, value),
-        ResourceType::Group | ResourceType::BrokerLogger => {
-            let unknown = || reject(format!("Unknown {} config name: {name}", resource.kind.name()));
-            let key = resource.kind.scope().find(name).ok_or_else(unknown)?;
-            key.check_supported(value).map(drop).map_err(reject)
-        }
-    }
-}
-
-/// Validates a client metrics config. As in Apache Kafka, an unknown name or an out-of-range number fails with
-/// `INVALID_REQUEST`.
-fn check_client_metrics(name: &str, value: &str) -> Outcome {
-    let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
-    let unknown = || invalid(format!("Unknown client metrics configuration: {name}"));
-    let key = Scope::ClientMetrics.find(name).ok_or_else(unknown)?;
-    let is_number = value.trim().parse::<i32>().is_ok();
-    let reject = |message| if is_number { invalid(message) } else { ApiError::new(ErrorCode::InvalidConfig, message) };
-    key.check(value).map(drop).map_err(reject)
-}
-
-/// Validates a dynamic broker config. Only topic defaults and a few other keys can change at runtime.
-///
-/// A value of the wrong type fails with `INVALID_REQUEST`, as in Kafka, and so does an out-of-range value. Topic and
-/// group configs use `INVALID_CONFIG` for both.
-fn check_broker_value(name: &str, value: &str) -> Outcome {
-    let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
-
-    // Apache Kafka would ignore such a value if it took over.
-    if ["ssl.key", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix)) {
-        let message = format!(
-            "These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]"
-        );
-        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    }
-
-    // Kafka stores unknown names for plugins to read. Ottla has no plugins, so it rejects them to catch typos.
-    let unknown = || {
-        let is_kafka_only = broker::is_not_applicable(unprefixed(name));
-        reject(if is_kafka_only {
-            format!("{name} is not supported by Ottla.")
-        } else {
-            format!("Unknown broker config name: {name}")
-        })
-    };
-
-    let key = broker::find(unprefixed(name)).ok_or_else(unknown)?;
-    key.check(value).map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
-    key.check_supported(value).map_err(reject)?;
-
-    let is_topic_default = topic::all().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));
-    if is_topic_default || is_reconfigurable(name) || key.status == Status::NoEffect {
-        Ok(())
-    } else {
-        Err(reject(format!(
-            "{name} cannot be updated dynamically yet: set it in server.properties and restart the node"
-        )))
     }
 }
 
