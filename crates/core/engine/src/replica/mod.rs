@@ -287,6 +287,11 @@ impl Replica {
         self.role.leadership().is_some()
     }
 
+    /// Returns when this replica became the leader in its current epoch, or `None` if it does not lead.
+    pub(crate) fn leader_since(&self) -> Option<Mono> {
+        self.role.leadership().map(|leadership| leadership.began_at)
+    }
+
     pub(crate) fn is_online(&self) -> bool {
         self.availability.is_online()
     }

@@ -1,11 +1,9 @@
 //! The leader's append of batches from a backup, which keep their offsets (ADR 0028).
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
 use ottla_common::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
@@ -13,10 +11,9 @@ use ottla_protocol::records::CopiedBatch;
 
 use super::Replica;
 use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};
-use super::state::leadership::MirrorContact;
 use super::state::tail::InFlight;
 use crate::interface::effect::{Effect, Effects};
-use crate::primitives::time::{Mono, Now};
+use crate::primitives::time::Now;
 
 impl Replica {
     /// Appends those of the batches that the log lacks. The waiter completes once all of them are committed.
@@ -69,20 +66,6 @@ impl Replica {
 
         effects.push(Effect::Disk(DiskJob::Append(LogWrite::new(self.log, batches, now.wall))));
         Ok(())
-    }
-
-    /// Remembers what a mirror has reported with a write to its state, for as long as this replica leads.
-    pub(crate) fn on_mirror_report(&mut self, report: MirrorReport, now: Mono) {
-        if let Some(leadership) = self.role.leadership_mut() {
-            leadership.mirror = MirrorContact { at: now, report: Some(Box::new(report)) };
-        }
-    }
-
-    /// Returns the status of the mirror whose state this log holds, or `None` if this replica does not lead.
-    pub(crate) fn mirror_status(&self, now: Mono) -> Option<MirrorStatus> {
-        let MirrorContact { at, report } = &self.role.leadership()?.mirror;
-        let is_stopped = now.since_us(*at) / 1000 >= MAX_SILENCE_MS;
-        Some(MirrorStatus { state: self.name.clone(), report: report.as_deref().cloned(), is_stopped })
     }
 
     /// Returns the batches beyond the end of the log.

@@ -147,7 +147,7 @@ impl Broker {
 
     /// Returns the status of the mirror whose state is in `log`, if this broker leads that log.
     pub(crate) fn mirror_status(&self, log: LogId, now: Mono) -> Option<MirrorStatus> {
-        self.shared.replicas.get(log)?.mirror_status(now)
+        self.produces.mirror_reports.status(self.shared.replicas.get(log)?, now)
     }
 
     pub(crate) fn remote_status(&self) -> RemoteStatus {

@@ -16,6 +16,7 @@
 
 mod established;
 mod memory;
+mod mirror_reports;
 mod response;
 mod restore;
 mod slot;
@@ -43,6 +44,7 @@ use crate::primitives::time::Mono;
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, Waiter};
 
 use established::EstablishedProducers;
+use mirror_reports::MirrorReports;
 use slot::{Progress, Slot};
 use validate::Admission;
 
@@ -91,6 +93,7 @@ pub(crate) struct Produces {
     /// The latest request of each connection, until it is appended.
     latest: IdMap<ConnectionId, RequestId>,
     established: EstablishedProducers,
+    pub(crate) mirror_reports: MirrorReports,
 }
 
 impl Produces {
@@ -104,14 +107,14 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         let id = request.id;
-        let report = restore::mirror_report(request, &body);
+        let report = mirror_reports::read(request, &body);
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
         if pending.open_slots == 0 {
             return pending.finish(cx);
         }
 
         if let Some(report) = report {
-            pending.pass_on(report, replicas, cx);
+            self.mirror_reports.insert(report, &pending, replicas, cx.now.mono);
         }
 
         pending.client_id = request.client_id.take();

@@ -2,36 +2,15 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::mirror::MirrorReport;
-use ottla_common::extension::tags::MIRROR_REPORT_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::records::CopiedBatch;
 
 use super::PendingProduce;
 use crate::context::Context;
-use crate::interface::input::Request;
 use crate::metadata::Viewer;
 use crate::replica::{Completion, ProduceSlot, Replicas, Waiter};
 
-/// A mirror sends far less. The limit bounds what a leader parses and keeps.
-const MAX_REPORT_BYTES: usize = 4096;
-
-/// Returns the report that a mirror has attached to a write of its state.
-pub(super) fn mirror_report(request: &Request, body: &ProduceRequest) -> Option<MirrorReport> {
-    let json = body.unknown_tagged_fields.get(MIRROR_REPORT_TAG.number)?;
-    let is_accepted = Viewer::of(request).is_restore() && json.len() <= MAX_REPORT_BYTES;
-    if is_accepted { MIRROR_REPORT_TAG.read(&body.unknown_tagged_fields) } else { None }
-}
-
 impl PendingProduce {
-    /// Gives a mirror's report to the first admitted partition, which holds the mirror's state.
-    pub(super) fn pass_on(&self, report: MirrorReport, replicas: &mut Replicas, cx: &Context<'_>) {
-        let log = self.slots.iter().find(|slot| slot.is_open()).and_then(|slot| slot.log);
-        let replica = log.and_then(|log| replicas.get_mut(log)).expect("admission has found a replica");
-        replica.on_mirror_report(report, cx.now.mono);
-    }
-
     pub(super) fn append_copies(
         &mut self,
         slot: ProduceSlot,

@@ -10,12 +10,10 @@
 //! Only the controller changes the ISR. While a proposal is in flight, the high watermark waits for the union of the
 //! committed and proposed ISR (Kafka's maximal ISR).
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::mirror::MirrorReport;
 use ottla_common::log::LogId;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 
@@ -174,15 +172,7 @@ pub(crate) struct Leadership {
     proposed: Option<Vec<NodeId>>,
     /// Whether the leader has contact neither with an in-sync follower nor with the controller.
     pub(crate) is_isolated: bool,
-    pub(crate) mirror: MirrorContact,
-}
-
-/// The latest write of a mirror to its state topic (ADR 0042). Other topics have none.
-#[derive(Debug, Default)]
-pub(crate) struct MirrorContact {
-    /// The time of the write, or else the start of the leader epoch.
-    pub(crate) at: Mono,
-    pub(crate) report: Option<Box<MirrorReport>>,
+    pub(crate) began_at: Mono,
 }
 
 impl Leadership {
@@ -193,8 +183,7 @@ impl Leadership {
             (*node, Follower { caught_up_at, is_eligible: caught_up_at.is_some(), ..Follower::default() })
         };
         let followers = replicas.iter().filter(|node| **node != leader).map(follower).collect();
-        let mirror = MirrorContact { at: now, report: None };
-        Self { followers, isr: isr.to_vec(), proposed: None, is_isolated: false, mirror }
+        Self { followers, isr: isr.to_vec(), proposed: None, is_isolated: false, began_at: now }
     }
 
     /// Updates the replica set within the current leader epoch.
