@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use ottla_common::extension::event::{Id, Part, Record, RecordKey, Requester, Trigger};
+use ottla_common::extension::event::{Id, Part, Record, RecordKey, Requester, Trigger, names};
 use ottla_engine::Mono;
 use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
@@ -46,18 +46,18 @@ impl AdminChange {
     pub fn of(request: &Request, last_commit: &LastCommit, now: impl FnOnce() -> Mono) -> Option<Box<Self>> {
         let group = |id: &str| Some(Id::Group(id.into()));
         let (kind, subject) = match &request.body {
-            RequestBody::DeleteRecords(_) => ("records.deleted", None),
-            RequestBody::DeleteGroups(_) => ("group.deleted", None),
-            RequestBody::OffsetDelete(it) => ("offsets.deleted", group(&it.group_id)),
-            RequestBody::DeleteShareGroupOffsets(it) => ("offsets.deleted", group(&it.group_id)),
-            RequestBody::AlterShareGroupOffsets(it) => ("offsets.set", group(&it.group_id)),
+            RequestBody::DeleteRecords(_) => (names::RECORDS_DELETED, None),
+            RequestBody::DeleteGroups(_) => (names::GROUP_DELETED, None),
+            RequestBody::OffsetDelete(it) => (names::OFFSETS_DELETED, group(&it.group_id)),
+            RequestBody::DeleteShareGroupOffsets(it) => (names::OFFSETS_DELETED, group(&it.group_id)),
+            RequestBody::AlterShareGroupOffsets(it) => (names::OFFSETS_SET, group(&it.group_id)),
             RequestBody::OffsetCommit(commit)
                 if commit.generation_id_or_member_epoch < 0 && last_commit.begins_series(&commit.group_id, now()) =>
             {
-                ("offsets.set", group(&commit.group_id))
+                (names::OFFSETS_SET, group(&commit.group_id))
             }
-            RequestBody::AddRaftVoter(it) => ("voter.added", Some(Id::Controller(it.voter_id))),
-            RequestBody::RemoveRaftVoter(it) => ("voter.removed", Some(Id::Controller(it.voter_id))),
+            RequestBody::AddRaftVoter(it) => (names::VOTER_ADDED, Some(Id::Controller(it.voter_id))),
+            RequestBody::RemoveRaftVoter(it) => (names::VOTER_REMOVED, Some(Id::Controller(it.voter_id))),
             _ => return None,
         };
         Some(Box::new(Self { kind, subject, requester: requester(&Caller::from_request(request)) }))

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_common::extension::event::names::*;
 use ottla_common::extension::event::{Id, Level, Record, RecordKey, Trigger};
 
 use crate::index::{Index, SKEW_MS};
@@ -40,20 +41,20 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
     let mut seen_ms = BTreeMap::<(Id, &str), i64>::new();
     for record in records {
         let time_ms = record.key.time_ms;
-        if record.kind == "broker.unfenced" {
+        if record.kind == BROKER_UNFENCED {
             seen_ms.retain(|(on, _), _| *on != record.on);
-        } else if let ("ctrl.started", Id::Controller(node)) = (&*record.kind, &record.on) {
+        } else if let (CTRL_STARTED, Id::Controller(node)) = (&*record.kind, &record.on) {
             seen_ms.retain(|(on, _), _| *on != Id::Broker(*node));
-        } else if record.kind == "broker.stopping" {
-            seen_ms.insert((record.on.clone(), "broker.stopping"), time_ms);
+        } else if record.kind == BROKER_STOPPING {
+            seen_ms.insert((record.on.clone(), BROKER_STOPPING), time_ms);
         } else if let Some(node) = displaced_leader(&record) {
-            seen_ms.remove(&(Id::Broker(node), "leader.preferred"));
+            seen_ms.remove(&(Id::Broker(node), LEADER_PREFERRED));
         }
 
         if let Some((on, kind, level)) = implied_event(&record) {
             let is_recent = |at_ms: &i64| time_ms.saturating_sub(*at_ms) <= OPERATION_MS;
             // A process that is shutting down is expected to end.
-            let is_expected = seen_ms.get(&(on.clone(), "broker.stopping")).is_some_and(is_recent);
+            let is_expected = seen_ms.get(&(on.clone(), BROKER_STOPPING)).is_some_and(is_recent);
             if !seen_ms.insert((on.clone(), kind), time_ms).as_ref().is_some_and(is_recent) {
                 // Nodes count up from 0, so this key is unique too.
                 let key = RecordKey { seq: u64::MAX - record.key.seq, ..record.key };
@@ -73,7 +74,7 @@ pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
 /// Returns the broker from which an election has taken a leadership, unless it was only returned to its preferred
 /// replica.
 fn displaced_leader(record: &Record) -> Option<i32> {
-    if record.kind != "leader.elected" || record.trigger == Some(Trigger::LeaderRebalance) {
+    if record.kind != LEADER_ELECTED || record.trigger == Some(Trigger::LeaderRebalance) {
         return None;
     }
     record.node("from")
@@ -81,12 +82,12 @@ fn displaced_leader(record: &Record) -> Option<i32> {
 
 fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
     let (node, kind, level) = match *record.trigger.as_ref()? {
-        Trigger::ProcessDied(node) => (node, "connection.closed", Level::Alarm),
-        Trigger::SessionExpired(node) => (node, "heartbeat.missed", Level::Alarm),
-        Trigger::UncleanRestart(node) => (node, "broker.crashed", Level::Alarm),
-        Trigger::Shutdown(node) => (node, "broker.stopping", Level::Notice),
+        Trigger::ProcessDied(node) => (node, CONNECTION_CLOSED, Level::Alarm),
+        Trigger::SessionExpired(node) => (node, HEARTBEAT_MISSED, Level::Alarm),
+        Trigger::UncleanRestart(node) => (node, BROKER_CRASHED, Level::Alarm),
+        Trigger::Shutdown(node) => (node, BROKER_STOPPING, Level::Notice),
         Trigger::LeaderRebalance if record.node("from").is_some() => {
-            return Some((Id::Broker(record.node("to")?), "leader.preferred", Level::Notice));
+            return Some((Id::Broker(record.node("to")?), LEADER_PREFERRED, Level::Notice));
         }
         Trigger::LeaderRebalance
         | Trigger::Request(_)
@@ -98,7 +99,7 @@ fn implied_event(record: &Record) -> Option<(Id, &'static str, Level)> {
     };
 
     // The controller's timers share one operation, so it can also contain elections that have other causes.
-    let is_unrelated = record.kind == "leader.elected" && record.node("from") != Some(node);
+    let is_unrelated = record.kind == LEADER_ELECTED && record.node("from") != Some(node);
     if is_unrelated { None } else { Some((Id::Broker(node), kind, level)) }
 }
 
@@ -108,48 +109,48 @@ impl Index<'_> {
         let own = Id::Broker(record.key.node);
         let is_local = |it: &Record| it.key.node == record.key.node;
         match &*record.kind {
-            "broker.fenced" | "ctrl.elected" => self.node_change_cause(at),
-            "leader.elected" | "part.offline" | "isr.shrunk" | "isr.expanded" => self.partition_change_cause(at),
-            "broker.unfenced" => known(self.last_if(at, &record.on, "broker.started", &["broker.unfenced"])),
-            "leader.preferred" => guessed(self.return_to_service(at)),
-            "reassignment.started" | "reassignment.finished" if record.trigger == Some(Trigger::SelfHealing) => {
-                known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, is_local))
+            BROKER_FENCED | CTRL_ELECTED => self.node_change_cause(at),
+            LEADER_ELECTED | PART_OFFLINE | ISR_SHRUNK | ISR_EXPANDED => self.partition_change_cause(at),
+            BROKER_UNFENCED => known(self.last_if(at, &record.on, BROKER_STARTED, &[BROKER_UNFENCED])),
+            LEADER_PREFERRED => guessed(self.return_to_service(at)),
+            REASSIGNMENT_STARTED | REASSIGNMENT_FINISHED if record.trigger == Some(Trigger::SelfHealing) => {
+                known(self.closest(at, &record.on, BALANCER_MOVING, OPERATION_MS, is_local))
             }
-            "reassignment.finished" if record.requester().is_none() => known(self.running_reassignment(at)),
-            "balancer.moving" => {
+            REASSIGNMENT_FINISHED if record.requester().is_none() => known(self.running_reassignment(at)),
+            BALANCER_MOVING => {
                 let removed = record.nodes("from").filter(|node| !record.lists("to", *node));
-                let fencing = |node| self.last_if(at, &Id::Broker(node), "broker.fenced", &["broker.unfenced"]);
+                let fencing = |node| self.last_if(at, &Id::Broker(node), BROKER_FENCED, &[BROKER_UNFENCED]);
                 guessed(removed.filter_map(fencing).max())
             }
-            "isr.insufficient" => known(self.closest(at, &record.on, "isr.shrunk", SKEW_MS, |_| true)),
-            "stall.began" => guessed(self.own_stall(at, record.node("follower")?)),
-            "replica.withdrawn" => guessed(self.replica_failure(at, record.key.node)),
-            "log.repaired" | "log.unrepairable" => known(self.last(at, &record.on, &["log.damaged"], |_| true)),
-            "log.truncated" | "log.cut" | "loss.detected" => {
-                guessed(self.closest(at, &own, "broker.started", OPERATION_MS, |_| true).or_else(|| {
+            ISR_INSUFFICIENT => known(self.closest(at, &record.on, ISR_SHRUNK, SKEW_MS, |_| true)),
+            STALL_BEGAN => guessed(self.own_stall(at, record.node("follower")?)),
+            REPLICA_WITHDRAWN => guessed(self.replica_failure(at, record.key.node)),
+            LOG_REPAIRED | LOG_UNREPAIRABLE => known(self.last(at, &record.on, &[LOG_DAMAGED], |_| true)),
+            LOG_TRUNCATED | LOG_CUT | LOSS_DETECTED => {
+                guessed(self.closest(at, &own, BROKER_STARTED, OPERATION_MS, |_| true).or_else(|| {
                     let partition = Id::Partition(record.on.part()?.clone());
-                    self.closest(at, &partition, "leader.elected", OPERATION_MS, |_| true)
+                    self.closest(at, &partition, LEADER_ELECTED, OPERATION_MS, |_| true)
                 }))
             }
-            "member.left" | "member.expired" => {
+            MEMBER_LEFT | MEMBER_EXPIRED => {
                 let is_same_member = |it: &Record| it.text("member") == record.text("member");
-                let stalled = self.next(at, &record.on, "consumer.stalled", is_same_member)?;
+                let stalled = self.next(at, &record.on, CONSUMER_STALLED, is_same_member)?;
                 // A member of the consumer protocol keeps its id, so it may have left several times.
-                let left = self.last(stalled, &record.on, &["member.left", "member.expired"], is_same_member);
+                let left = self.last(stalled, &record.on, &[MEMBER_LEFT, MEMBER_EXPIRED], is_same_member);
                 (left == Some(at)).then(|| Cause { at: stalled, is_guess: self.records[stalled].is_guess() })
             }
-            "rebalance.started" => {
+            REBALANCE_STARTED => {
                 let kind = match record.text("reason")? {
-                    "member_joined" => "member.joined",
-                    "member_left" => "member.left",
-                    "session_expired" | "sync_missed" | "rebalance_missed" => "member.expired",
+                    "member_joined" => MEMBER_JOINED,
+                    "member_left" => MEMBER_LEFT,
+                    "session_expired" | "sync_missed" | "rebalance_missed" => MEMBER_EXPIRED,
                     _ => return None,
                 };
 
                 // The coordinator reports both in one step.
                 known(self.closest(at, &record.on, kind, 0, is_local))
             }
-            "rebalance.finished" => known(self.last_if(at, &record.on, "rebalance.started", &["rebalance.finished"])),
+            REBALANCE_FINISHED => known(self.last_if(at, &record.on, REBALANCE_STARTED, &[REBALANCE_FINISHED])),
             _ => None,
         }
     }
@@ -159,7 +160,7 @@ impl Index<'_> {
     fn return_to_service(&self, at: usize) -> Option<usize> {
         let on = &self.records[at].on;
         let Id::Broker(node) = *on else { return None };
-        let recovered = self.last(at, on, &["broker.unfenced", "stall.ended"], |_| true);
+        let recovered = self.last(at, on, &[BROKER_UNFENCED, STALL_ENDED], |_| true);
         let returned = recovered.max(self.end_of_maintenance(at, node))?;
         if self.distance_ms(at, returned) > RETURN_MS {
             return None;
@@ -170,19 +171,19 @@ impl Index<'_> {
     }
 
     fn end_of_maintenance(&self, at: usize, node: i32) -> Option<usize> {
-        self.last(at, &Id::Cluster, &["config.changed"], |record| ends_maintenance(record, node))
+        self.last(at, &Id::Cluster, &[CONFIG_CHANGED], |record| ends_maintenance(record, node))
     }
 
     /// Returns the step of maintenance for which a client's request has moved a leadership.
     fn maintenance_cause(&self, at: usize) -> Option<Cause> {
         let record = &self.records[at];
-        if record.kind != "leader.elected" {
+        if record.kind != LEADER_ELECTED {
             return None;
         }
 
         let from = record.node("from")?;
         let is_start = |change: &Record| change.trigger == record.trigger && begins_maintenance(change, from);
-        if let Some(start) = self.closest(at, &Id::Cluster, "config.changed", SKEW_MS, is_start) {
+        if let Some(start) = self.closest(at, &Id::Cluster, CONFIG_CHANGED, SKEW_MS, is_start) {
             return known(Some(start));
         }
 
@@ -194,12 +195,12 @@ impl Index<'_> {
 
     fn node_change_cause(&self, at: usize) -> Option<Cause> {
         let record = &self.records[at];
-        if record.kind != "ctrl.elected" || record.trigger.is_some() {
+        if record.kind != CTRL_ELECTED || record.trigger.is_some() {
             return known(self.implied(at));
         }
 
         let previous = self.previous_controller(at)?;
-        let stopped = self.last_if(at, &Id::Broker(previous), "broker.stopping", &["broker.started"]);
+        let stopped = self.last_if(at, &Id::Broker(previous), BROKER_STOPPING, &[BROKER_STARTED]);
         let stopped = stopped.filter(|it| Some(*it) > self.controller_start(at, &Id::Broker(previous)));
         guessed(stopped.filter(|it| self.distance_ms(at, *it) <= OPERATION_MS).or_else(|| self.own_stall(at, previous)))
     }
@@ -208,11 +209,11 @@ impl Index<'_> {
     /// subject `broker`, because their reporters do not know the node's roles.
     pub(crate) fn controller_start(&self, at: usize, broker: &Id) -> Option<usize> {
         let Id::Broker(node) = broker else { return None };
-        self.last(at, &Id::Controller(*node), &["ctrl.started"], |_| true)
+        self.last(at, &Id::Controller(*node), &[CTRL_STARTED], |_| true)
     }
 
     pub(crate) fn previous_controller(&self, at: usize) -> Option<i32> {
-        Some(self.records[..at].iter().rfind(|it| it.kind == "ctrl.elected")?.key.node)
+        Some(self.records[..at].iter().rfind(|it| it.kind == CTRL_ELECTED)?.key.node)
     }
 
     fn partition_change_cause(&self, at: usize) -> Option<Cause> {
@@ -220,35 +221,35 @@ impl Index<'_> {
         let in_operation =
             |node, kind| self.closest(at, &Id::Broker(node), kind, SKEW_MS, |it: &Record| it.trigger == record.trigger);
 
-        if record.kind == "leader.elected" && record.node("from").is_none() {
+        if record.kind == LEADER_ELECTED && record.node("from").is_none() {
             let is_same_leader = |it: &Record| it.node("leader") == record.node("to");
-            if let Some(recovery) = self.closest(at, &record.on, "recovery.elected", SKEW_MS, is_same_leader) {
+            if let Some(recovery) = self.closest(at, &record.on, RECOVERY_ELECTED, SKEW_MS, is_same_leader) {
                 return known(Some(recovery));
             }
         }
 
         if record.kind.starts_with("isr.") && record.trigger.is_none() {
-            return known(self.closest(at, &record.on, "recovery.elected", SKEW_MS, |_| true));
+            return known(self.closest(at, &record.on, RECOVERY_ELECTED, SKEW_MS, |_| true));
         }
 
         match *record.trigger.as_ref()? {
             Trigger::ProcessDied(node) | Trigger::SessionExpired(node) => {
                 let root = self.implied(at)?;
-                known(in_operation(node, "broker.fenced").or(Some(root)))
+                known(in_operation(node, BROKER_FENCED).or(Some(root)))
             }
             Trigger::Shutdown(_) | Trigger::UncleanRestart(_) | Trigger::LeaderRebalance => known(self.implied(at)),
-            Trigger::Registration(node) => known(in_operation(node, "broker.started")),
-            Trigger::Heartbeat(node) if record.node("to") == Some(node) || record.kind == "isr.expanded" => {
-                known(in_operation(node, "broker.unfenced"))
+            Trigger::Registration(node) => known(in_operation(node, BROKER_STARTED)),
+            Trigger::Heartbeat(node) if record.node("to") == Some(node) || record.kind == ISR_EXPANDED => {
+                known(in_operation(node, BROKER_UNFENCED))
             }
-            Trigger::Heartbeat(node) => known(in_operation(node, "broker.fenced")),
+            Trigger::Heartbeat(node) => known(in_operation(node, BROKER_FENCED)),
             Trigger::AlterPartition(leader) => self.leader_request_cause(at, leader),
             Trigger::AssignReplicasToDirs(node) => {
-                let kind = if record.node("to") == Some(node) { "replica.restored" } else { "replica.withdrawn" };
+                let kind = if record.node("to") == Some(node) { REPLICA_RESTORED } else { REPLICA_WITHDRAWN };
                 let reported = self.closest(at, &record.on, kind, STALL_MS, |it| it.key.node == node);
                 known(reported).or_else(|| guessed(self.replica_failure(at, node)))
             }
-            Trigger::SelfHealing => known(self.closest(at, &record.on, "balancer.moving", OPERATION_MS, |_| true)),
+            Trigger::SelfHealing => known(self.closest(at, &record.on, BALANCER_MOVING, OPERATION_MS, |_| true)),
             Trigger::Request(_) => self.maintenance_cause(at),
         }
     }
@@ -257,16 +258,16 @@ impl Index<'_> {
     fn leader_request_cause(&self, at: usize, leader: i32) -> Option<Cause> {
         let record = &self.records[at];
         let broker = record.node("broker").unwrap_or(leader);
-        if record.kind == "isr.expanded" {
+        if record.kind == ISR_EXPANDED {
             let is_added = |it: &usize| !self.records[*it].lists("from", broker);
-            let left = self.last(at, &record.on, &["isr.shrunk"], |it| it.node("broker") == Some(broker));
-            let returned = self.last(at, &Id::Broker(broker), &["broker.unfenced", "stall.ended"], |_| true);
+            let left = self.last(at, &record.on, &[ISR_SHRUNK], |it| it.node("broker") == Some(broker));
+            let returned = self.last(at, &Id::Broker(broker), &[BROKER_UNFENCED, STALL_ENDED], |_| true);
             let returned = returned
                 .filter(|position| left.map_or(self.distance_ms(at, *position) <= RETURN_MS, |left| left < *position));
             return known(self.running_reassignment(at).filter(is_added)).or(guessed(returned));
         }
 
-        let finished = self.closest(at, &record.on, "reassignment.finished", 0, |it| !it.lists("to", broker));
+        let finished = self.closest(at, &record.on, REASSIGNMENT_FINISHED, 0, |it| !it.lists("to", broker));
         if finished.is_some() || broker == leader {
             return known(finished);
         }
@@ -278,8 +279,8 @@ impl Index<'_> {
     /// Returns an event of `node` that can keep its replica of the event's partition from working.
     fn replica_failure(&self, at: usize, node: i32) -> Option<usize> {
         let replica = Id::Replica(self.records[at].on.part()?.clone(), node);
-        let damage = self.last_if(at, &replica, "log.damaged", &["log.repaired"]);
-        let full_disk = self.last_if(at, &Id::Broker(node), "logdir.full", &["logdir.writable", "broker.started"]);
+        let damage = self.last_if(at, &replica, LOG_DAMAGED, &[LOG_REPAIRED]);
+        let full_disk = self.last_if(at, &Id::Broker(node), LOGDIR_FULL, &[LOGDIR_WRITABLE, BROKER_STARTED]);
         damage.max(full_disk).max(self.own_stall(at, node))
     }
 
@@ -290,18 +291,18 @@ impl Index<'_> {
     /// Returns a stall that `node` has at the time of the event, or reports soon afterwards.
     fn stall(&self, at: usize, node: i32, is_match: impl Fn(&Record) -> bool) -> Option<usize> {
         let on = Id::Broker(node);
-        let began = self.last(at, &on, &["stall.began"], &is_match);
+        let began = self.last(at, &on, &[STALL_BEGAN], &is_match);
 
-        let ended = self.last(at, &on, &["stall.ended"], &is_match);
-        let restarted = self.last(at, &on, &["broker.started"], |_| true).max(self.controller_start(at, &on));
+        let ended = self.last(at, &on, &[STALL_ENDED], &is_match);
+        let restarted = self.last(at, &on, &[BROKER_STARTED], |_| true).max(self.controller_start(at, &on));
         if began > ended.max(restarted) {
             return began;
         }
-        self.next(at, &on, "stall.began", is_match).filter(|it| self.distance_ms(at, *it) <= STALL_MS)
+        self.next(at, &on, STALL_BEGAN, is_match).filter(|it| self.distance_ms(at, *it) <= STALL_MS)
     }
 
     fn running_reassignment(&self, at: usize) -> Option<usize> {
-        self.last_if(at, &self.records[at].on, "reassignment.started", &["reassignment.finished"])
+        self.last_if(at, &self.records[at].on, REASSIGNMENT_STARTED, &[REASSIGNMENT_FINISHED])
     }
 
     fn implied(&self, at: usize) -> Option<usize> {

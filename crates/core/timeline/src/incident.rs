@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use ottla_common::extension::event::names::*;
 use ottla_common::extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -22,18 +23,18 @@ const PAUSE_MS: i64 = 60_000;
 const GROUP_PAUSE_MS: i64 = 360_000;
 /// The steps of a broker's outage.
 const OUTAGE: [&str; 8] = [
-    "connection.closed",
-    "heartbeat.missed",
-    "broker.stopping",
-    "handover.failed",
-    "broker.fenced",
-    "broker.registration.pending",
-    "broker.crashed",
-    "broker.started",
+    CONNECTION_CLOSED,
+    HEARTBEAT_MISSED,
+    BROKER_STOPPING,
+    HANDOVER_FAILED,
+    BROKER_FENCED,
+    BROKER_REGISTRATION_PENDING,
+    BROKER_CRASHED,
+    BROKER_STARTED,
 ];
-const OUTAGE_ENDS: [&str; 2] = ["broker.unfenced", "broker.unregistered"];
+const OUTAGE_ENDS: [&str; 2] = [BROKER_UNFENCED, BROKER_UNREGISTERED];
 /// These can come first in an incident, but say little about it.
-const SYMPTOMS: [&str; 2] = ["broker.registration.pending", "ctrl.elected"];
+const SYMPTOMS: [&str; 2] = [BROKER_REGISTRATION_PENDING, CTRL_ELECTED];
 
 /// Events that belong together. Times are in milliseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -140,31 +141,31 @@ pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Ve
 fn predecessor(index: &Index<'_>, at: usize) -> Option<usize> {
     let record = &index.records[at];
     let kind = &*record.kind;
-    if OUTAGE.contains(&kind) || kind == "broker.unfenced" {
+    if OUTAGE.contains(&kind) || kind == BROKER_UNFENCED {
         return last_step_of_outage(index, at, &record.on);
     }
-    if let ("ctrl.started", Id::Controller(node)) = (kind, &record.on) {
+    if let (CTRL_STARTED, Id::Controller(node)) = (kind, &record.on) {
         return last_step_of_outage(index, at, &Id::Broker(*node));
     }
 
-    let timed_out = |node| index.closest(at, &Id::Broker(node), "heartbeat.missed", STALL_MS, |_| true);
+    let timed_out = |node| index.closest(at, &Id::Broker(node), HEARTBEAT_MISSED, STALL_MS, |_| true);
     let (beginning, same_fields): (_, &[&str]) = match kind {
         // The session of a node that has frozen times out only after the others have reacted.
-        "stall.began" => return timed_out(record.node("follower")?),
-        "ctrl.elected" => {
-            let missing = index.last_if(at, &record.on, "ctrl.missing", &["ctrl.found", "ctrl.elected"]);
+        STALL_BEGAN => return timed_out(record.node("follower")?),
+        CTRL_ELECTED => {
+            let missing = index.last_if(at, &record.on, CTRL_MISSING, &[CTRL_FOUND, CTRL_ELECTED]);
             return missing.or_else(|| timed_out(index.previous_controller(at)?));
         }
-        "recovery.elected" | "recovery.waiting" | "recovery.disputed" => ("part.offline", &[]),
-        "isr.expanded" if index.cause_of(at).is_none() => ("isr.shrunk", &["broker"]),
-        "stall.ended" => ("stall.began", &["type", "follower"]),
-        "memory.available" => ("memory.full", &["budget"]),
-        "logdir.writable" => ("logdir.full", &[]),
-        "replica.restored" => ("replica.withdrawn", &[]),
-        "replica.move.completed" | "replica.move.cancelled" | "replica.move.failed" => ("replica.move.started", &[]),
-        "ctrl.found" => ("ctrl.missing", &[]),
-        "voter.recovered" => ("voter.recovering", &[]),
-        "meta.repaired" => ("meta.damaged", &[]),
+        RECOVERY_ELECTED | RECOVERY_WAITING | RECOVERY_DISPUTED => (PART_OFFLINE, &[]),
+        ISR_EXPANDED if index.cause_of(at).is_none() => (ISR_SHRUNK, &["broker"]),
+        STALL_ENDED => (STALL_BEGAN, &["type", "follower"]),
+        MEMORY_AVAILABLE => (MEMORY_FULL, &["budget"]),
+        LOGDIR_WRITABLE => (LOGDIR_FULL, &[]),
+        REPLICA_RESTORED => (REPLICA_WITHDRAWN, &[]),
+        REPLICA_MOVE_COMPLETED | REPLICA_MOVE_CANCELLED | REPLICA_MOVE_FAILED => (REPLICA_MOVE_STARTED, &[]),
+        CTRL_FOUND => (CTRL_MISSING, &[]),
+        VOTER_RECOVERED => (VOTER_RECOVERING, &[]),
+        META_REPAIRED => (META_DAMAGED, &[]),
         _ => return None,
     };
 
@@ -185,14 +186,14 @@ fn similarity(record: &Record) -> Option<Similarity<'_>> {
     }
 
     Some(match kind {
-        _ if OUTAGE.contains(&kind) || kind == "ctrl.elected" => return None,
+        _ if OUTAGE.contains(&kind) || kind == CTRL_ELECTED => return None,
         // Among the group's rebalances, it would not be the headline.
-        "offsets.expired" => return None,
+        OFFSETS_EXPIRED => return None,
         _ if matches!(record.on, Id::Group(_) | Id::Transaction(_)) => Similarity::Subject(&record.on),
-        "balancer.moving" => Similarity::Reason(record.text("reason")),
-        "isr.shrunk" | "isr.expanded" => Similarity::Lagging(record.node("broker")),
-        "stall.began" => Similarity::Lagging(record.node("follower").or(Some(record.key.node))),
-        "ctrl.missing" => Similarity::Kind(kind, None),
+        BALANCER_MOVING => Similarity::Reason(record.text("reason")),
+        ISR_SHRUNK | ISR_EXPANDED => Similarity::Lagging(record.node("broker")),
+        STALL_BEGAN => Similarity::Lagging(record.node("follower").or(Some(record.key.node))),
+        CTRL_MISSING => Similarity::Kind(kind, None),
         _ => Similarity::Kind(kind, Some(record.key.node)),
     })
 }
@@ -252,12 +253,12 @@ fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
     let record = &index.records[at];
     let is_followed_by = |kind: &&str| index.next(at, &record.on, kind, |_| true).is_some();
     match &*record.kind {
-        "broker.fenced" => !OUTAGE_ENDS.iter().any(is_followed_by),
-        "ctrl.missing" => !index.records[at..].iter().any(|later| ends_lack_of_controller(later, record.key.node)),
-        "stall.began" if record.node("follower").is_none() => {
-            let ended = index.next(at, &record.on, "stall.ended", |it| it.text("type") == record.text("type"));
-            let restarted = index.next(at, &Id::Controller(record.key.node), "ctrl.started", |_| true);
-            ended.or(restarted).is_none() && !["broker.started", "broker.unregistered"].iter().any(is_followed_by)
+        BROKER_FENCED => !OUTAGE_ENDS.iter().any(is_followed_by),
+        CTRL_MISSING => !index.records[at..].iter().any(|later| ends_lack_of_controller(later, record.key.node)),
+        STALL_BEGAN if record.node("follower").is_none() => {
+            let ended = index.next(at, &record.on, STALL_ENDED, |it| it.text("type") == record.text("type"));
+            let restarted = index.next(at, &Id::Controller(record.key.node), CTRL_STARTED, |_| true);
+            ended.or(restarted).is_none() && ![BROKER_STARTED, BROKER_UNREGISTERED].iter().any(is_followed_by)
         }
         _ => false,
     }
@@ -267,20 +268,20 @@ fn is_unresolved(index: &Index<'_>, at: usize) -> bool {
 fn ends_lack_of_controller(record: &Record, node: i32) -> bool {
     let is_about_node = record.on == Id::Controller(node) || record.on == Id::Broker(node);
     match &*record.kind {
-        "ctrl.elected" => true,
-        "ctrl.found" | "broker.fenced" | "broker.unfenced" | "broker.unregistered" | "voter.removed" => is_about_node,
+        CTRL_ELECTED => true,
+        CTRL_FOUND | BROKER_FENCED | BROKER_UNFENCED | BROKER_UNREGISTERED | VOTER_REMOVED => is_about_node,
         _ => false,
     }
 }
 
 fn rebalance_headline(records: &[&Record]) -> Option<String> {
-    let rebalances = records.iter().filter(|it| it.kind == "rebalance.started");
+    let rebalances = records.iter().filter(|it| it.kind == REBALANCE_STARTED);
     let group = crate::sentences::name(&rebalances.clone().next()?.on);
     let mut text = match rebalances.count() {
         1 => format!("The group {group} rebalanced"),
         times => format!("The group {group} rebalanced {times} times"),
     };
-    if let Some(stalled) = records.iter().filter(|it| it.kind == "consumer.stalled").min_by_key(|it| it.is_guess()) {
+    if let Some(stalled) = records.iter().filter(|it| it.kind == CONSUMER_STALLED).min_by_key(|it| it.is_guess()) {
         let doubt = if stalled.is_guess() { "probably " } else { "" };
         text = format!("{text}, and a member {doubt}exceeded max.poll.interval.ms");
     }

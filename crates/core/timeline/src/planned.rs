@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_common::extension::access::ACCESS_HOLD;
-use ottla_common::extension::event::{Id, Record};
+use ottla_common::extension::event::{Id, Record, names};
 
 /// The requests for the mechanisms of one password follow each other within this time.
 const PASSWORD_MS: i64 = 10_000;
@@ -29,7 +29,7 @@ pub(crate) enum Work {
 impl Work {
     /// Returns the work that a changed config stands for.
     pub(crate) fn of(record: &Record) -> Option<Self> {
-        if record.kind != "config.changed" {
+        if record.kind != names::CONFIG_CHANGED {
             return None;
         }
 

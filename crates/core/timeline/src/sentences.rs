@@ -1,5 +1,6 @@
 //! Describes events in words. As in the explorer, each sentence also reads correctly after "because".
 
+use ottla_common::extension::event::names::*;
 use ottla_common::extension::event::{Id, Record, Requester, Trigger};
 use serde_json::Value;
 
@@ -7,23 +8,23 @@ use crate::planned::{Work, users_of_passwords};
 
 /// The events that a summary counts, and its noun for them.
 const COUNTED: [(&[&str], &str); 17] = [
-    (&["ctrl.elected"], "controller election"),
-    (&["leader.elected"], "leader election"),
-    (&["part.offline"], "offline partition"),
-    (&["isr.shrunk", "isr.expanded"], "ISR change"),
-    (&["isr.insufficient"], "insufficient ISR"),
-    (&["replica.withdrawn"], "handover"),
-    (&["reassignment.finished"], "finished reassignment"),
-    (&["log.truncated", "log.cut"], "truncation"),
-    (&["log.repaired", "meta.repaired"], "repair"),
-    (&["broker.started"], "restart"),
-    (&["member.joined"], "new member"),
-    (&["member.left"], "departed member"),
-    (&["member.expired"], "expired member"),
-    (&["config.changed", "quota.changed"], "other config change"),
-    (&["topic.created", "topic.deleted", "topic.resized"], "other topic change"),
-    (&["acl.created", "acl.deleted"], "other ACL change"),
-    (&["group.deleted"], "other deleted group"),
+    (&[CTRL_ELECTED], "controller election"),
+    (&[LEADER_ELECTED], "leader election"),
+    (&[PART_OFFLINE], "offline partition"),
+    (&[ISR_SHRUNK, ISR_EXPANDED], "ISR change"),
+    (&[ISR_INSUFFICIENT], "insufficient ISR"),
+    (&[REPLICA_WITHDRAWN], "handover"),
+    (&[REASSIGNMENT_FINISHED], "finished reassignment"),
+    (&[LOG_TRUNCATED, LOG_CUT], "truncation"),
+    (&[LOG_REPAIRED, META_REPAIRED], "repair"),
+    (&[BROKER_STARTED], "restart"),
+    (&[MEMBER_JOINED], "new member"),
+    (&[MEMBER_LEFT], "departed member"),
+    (&[MEMBER_EXPIRED], "expired member"),
+    (&[CONFIG_CHANGED, QUOTA_CHANGED], "other config change"),
+    (&[TOPIC_CREATED, TOPIC_DELETED, TOPIC_RESIZED], "other topic change"),
+    (&[ACL_CREATED, ACL_DELETED], "other ACL change"),
+    (&[GROUP_DELETED], "other deleted group"),
 ];
 
 pub(crate) fn sentence(record: &Record) -> String {
@@ -37,7 +38,7 @@ pub(crate) fn sentence(record: &Record) -> String {
 /// Describes events that only set passwords, or only delete them, without their mechanisms.
 pub(crate) fn password_headline(records: &[&Record]) -> Option<String> {
     let users = users_of_passwords(records)?;
-    let verb = if records[0].kind == "credential.set" { "set" } else { "deleted" };
+    let verb = if records[0].kind == CREDENTIAL_SET { "set" } else { "deleted" };
     let text = match Vec::from_iter(users)[..] {
         [user] => format!("The password of {} was {verb}", quoted(user)),
         ref users => format!("The passwords of {} users were {verb}", users.len()),
@@ -126,34 +127,34 @@ impl Words<'_> {
         let subject = name(&self.0.on);
         let node = self.0.key.node;
         Some(match &*self.0.kind {
-            "connection.closed" => format!("The process of {} ended", subject.replace("Broker", "node")),
-            "heartbeat.missed" => format!("The session of {subject} timed out"),
-            "broker.stopping" => format!("{subject} began a graceful shutdown"),
-            "broker.crashed" => format!("{subject} had not shut down cleanly"),
-            "broker.started" | "ctrl.started" => format!("{subject} started"),
-            "broker.fenced" => format!("The controller fenced {subject}"),
-            "broker.unfenced" => format!("The controller unfenced {subject}"),
-            "broker.removed" => format!("{subject} stopped after its removal from the cluster"),
-            "broker.registration.pending" => format!("{subject} could not register yet: {}", self.value("code")),
-            "handover.failed" => format!("{subject} stopped without handing its partitions over"),
-            "ctrl.elected" => format!("{subject} became the active controller"),
-            "ctrl.missing" => format!("Node {node} found no active controller"),
-            "ctrl.found" => format!("Node {node} found an active controller again"),
-            "voter.recovering" => format!("{subject} began to fetch the metadata log before it votes"),
-            "voter.recovered" => format!("{subject} caught up, and may vote"),
-            "meta.damaged" => format!("{subject} found damage in its metadata log: {}", self.message("detail")),
-            "meta.repaired" => format!("{subject} repaired its metadata log"),
-            "stall.began" => format!("{subject} detected a stall: {}", self.message("reason")),
-            "stall.ended" => format!("The stall that {subject} had detected ended"),
-            "logdir.full" => format!("The disk of {subject} filled up"),
-            "logdir.writable" => format!("The disk of {subject} had free space again"),
-            "hold.suspended" => {
+            CONNECTION_CLOSED => format!("The process of {} ended", subject.replace("Broker", "node")),
+            HEARTBEAT_MISSED => format!("The session of {subject} timed out"),
+            BROKER_STOPPING => format!("{subject} began a graceful shutdown"),
+            BROKER_CRASHED => format!("{subject} had not shut down cleanly"),
+            BROKER_STARTED | CTRL_STARTED => format!("{subject} started"),
+            BROKER_FENCED => format!("The controller fenced {subject}"),
+            BROKER_UNFENCED => format!("The controller unfenced {subject}"),
+            BROKER_REMOVED => format!("{subject} stopped after its removal from the cluster"),
+            BROKER_REGISTRATION_PENDING => format!("{subject} could not register yet: {}", self.value("code")),
+            HANDOVER_FAILED => format!("{subject} stopped without handing its partitions over"),
+            CTRL_ELECTED => format!("{subject} became the active controller"),
+            CTRL_MISSING => format!("Node {node} found no active controller"),
+            CTRL_FOUND => format!("Node {node} found an active controller again"),
+            VOTER_RECOVERING => format!("{subject} began to fetch the metadata log before it votes"),
+            VOTER_RECOVERED => format!("{subject} caught up, and may vote"),
+            META_DAMAGED => format!("{subject} found damage in its metadata log: {}", self.message("detail")),
+            META_REPAIRED => format!("{subject} repaired its metadata log"),
+            STALL_BEGAN => format!("{subject} detected a stall: {}", self.message("reason")),
+            STALL_ENDED => format!("The stall that {subject} had detected ended"),
+            LOGDIR_FULL => format!("The disk of {subject} filled up"),
+            LOGDIR_WRITABLE => format!("The disk of {subject} had free space again"),
+            HOLD_SUSPENDED => {
                 format!("The disk of {subject} was nearly full, so retention stopped waiting for unread records")
             }
-            "memory.full" => format!("{subject} reached its memory budget for {}", self.value("budget")),
-            "memory.available" => format!("{subject} had memory for {} again", self.value("budget")),
-            "balancer.paused" => format!("The controller paused self-healing: {}", self.message("reason")),
-            "balancer.replacing.voter" => format!("The controller took a step to replace {subject}, which is down"),
+            MEMORY_FULL => format!("{subject} reached its memory budget for {}", self.value("budget")),
+            MEMORY_AVAILABLE => format!("{subject} had memory for {} again", self.value("budget")),
+            BALANCER_PAUSED => format!("The controller paused self-healing: {}", self.message("reason")),
+            BALANCER_REPLACING_VOTER => format!("The controller took a step to replace {subject}, which is down"),
             "events.dropped" => {
                 format!("Node {node} dropped {} {} events", self.value("count"), self.value("category"))
             }
@@ -168,26 +169,26 @@ impl Words<'_> {
         let to = self.value("to");
         let offsets = || format!("offsets {} to {}", self.value("first_offset"), self.value("last_offset"));
         Some(match &*self.0.kind {
-            "leader.elected" => format!("Broker {to} was elected leader of {subject}"),
-            "leader.preferred" => format!("The controller moved leadership back to {subject}, the preferred replica"),
-            "part.offline" if self.0.d.contains_key("epoch") => format!("{subject} went offline"),
-            "part.offline" => format!("{subject} failed on Broker {node}: {}", self.message("reason")),
-            "isr.shrunk" => format!("Broker {} was removed from the ISR of {subject}", self.value("broker")),
-            "isr.expanded" => format!("Broker {} was added to the ISR of {subject}", self.value("broker")),
-            "isr.insufficient" => format!("The ISR of {subject} fell below min.insync.replicas"),
-            "reassignment.started" => format!("The reassignment of {subject} was started"),
-            "reassignment.finished" => format!("{subject} was reassigned to the brokers {to}"),
-            "balancer.moving" => format!("The controller chose to move {subject} to {to}: {}", self.message("reason")),
-            "recovery.elected" => format!("The controller chose the best log of {subject}: {}", self.message("logs")),
-            "recovery.waiting" => format!("{subject} waited for a replica that may have more records"),
-            "recovery.disputed" => format!("The logs of {subject} had diverged: {}", self.message("logs")),
-            "replica.withdrawn" => format!("Broker {node} handed {subject} over: {}", self.message("reason")),
-            "replica.restored" => format!("Broker {node} could serve {subject} again"),
-            "log.truncated" => format!("{subject} was truncated to offset {to}"),
-            "log.damaged" => format!("{subject} was found damaged at {}", offsets()),
-            "log.repaired" => format!("{subject} was repaired at {}", offsets()),
-            "log.unrepairable" => format!("{subject} found no intact copy of {}", offsets()),
-            "loss.detected" => format!("{subject} lost records"),
+            LEADER_ELECTED => format!("Broker {to} was elected leader of {subject}"),
+            LEADER_PREFERRED => format!("The controller moved leadership back to {subject}, the preferred replica"),
+            PART_OFFLINE if self.0.d.contains_key("epoch") => format!("{subject} went offline"),
+            PART_OFFLINE => format!("{subject} failed on Broker {node}: {}", self.message("reason")),
+            ISR_SHRUNK => format!("Broker {} was removed from the ISR of {subject}", self.value("broker")),
+            ISR_EXPANDED => format!("Broker {} was added to the ISR of {subject}", self.value("broker")),
+            ISR_INSUFFICIENT => format!("The ISR of {subject} fell below min.insync.replicas"),
+            REASSIGNMENT_STARTED => format!("The reassignment of {subject} was started"),
+            REASSIGNMENT_FINISHED => format!("{subject} was reassigned to the brokers {to}"),
+            BALANCER_MOVING => format!("The controller chose to move {subject} to {to}: {}", self.message("reason")),
+            RECOVERY_ELECTED => format!("The controller chose the best log of {subject}: {}", self.message("logs")),
+            RECOVERY_WAITING => format!("{subject} waited for a replica that may have more records"),
+            RECOVERY_DISPUTED => format!("The logs of {subject} had diverged: {}", self.message("logs")),
+            REPLICA_WITHDRAWN => format!("Broker {node} handed {subject} over: {}", self.message("reason")),
+            REPLICA_RESTORED => format!("Broker {node} could serve {subject} again"),
+            LOG_TRUNCATED => format!("{subject} was truncated to offset {to}"),
+            LOG_DAMAGED => format!("{subject} was found damaged at {}", offsets()),
+            LOG_REPAIRED => format!("{subject} was repaired at {}", offsets()),
+            LOG_UNREPAIRABLE => format!("{subject} found no intact copy of {}", offsets()),
+            LOSS_DETECTED => format!("{subject} lost records"),
             _ => return None,
         })
     }
@@ -199,22 +200,22 @@ impl Words<'_> {
         let client = format!("The consumer {} at {}", self.value("client_id"), self.value("host"));
         let reason = self.message("reason").replace('_', " ");
         Some(match &*self.0.kind {
-            "member.joined" => format!("{member} joined {subject}"),
-            "member.left" => format!("{member} left {subject}"),
-            "member.expired" | "member.fenced" => {
+            MEMBER_JOINED => format!("{member} joined {subject}"),
+            MEMBER_LEFT => format!("{member} left {subject}"),
+            MEMBER_EXPIRED | MEMBER_FENCED => {
                 format!("The group coordinator removed {member} from {subject}: {reason}")
             }
-            "consumer.stalled" if self.0.is_guess() => format!("{client} seems to have exceeded max.poll.interval.ms"),
-            "consumer.stalled" => format!("{client} exceeded max.poll.interval.ms"),
-            "rebalance.started" => format!("{subject} started a rebalance ({reason})"),
-            "rebalance.finished" => format!("{subject} finished its rebalance"),
-            "offsets.expired" => format!(
+            CONSUMER_STALLED if self.0.is_guess() => format!("{client} seems to have exceeded max.poll.interval.ms"),
+            CONSUMER_STALLED => format!("{client} exceeded max.poll.interval.ms"),
+            REBALANCE_STARTED => format!("{subject} started a rebalance ({reason})"),
+            REBALANCE_FINISHED => format!("{subject} finished its rebalance"),
+            OFFSETS_EXPIRED => format!(
                 "The offsets of {subject} expired with {} unread in {}: {reason}",
                 count(self.value("records").parse().unwrap_or(0), "record"),
                 self.value("topics")
             ),
-            "txn.timeout" => format!("The transaction of {subject} timed out"),
-            "txn.fenced" => format!("The transaction coordinator fenced the old producer of {subject}"),
+            TXN_TIMEOUT => format!("The transaction of {subject} timed out"),
+            TXN_FENCED => format!("The transaction coordinator fenced the old producer of {subject}"),
             _ => return None,
         })
     }
@@ -223,27 +224,27 @@ impl Words<'_> {
     fn change(&self) -> Option<String> {
         let subject = name(&self.0.on);
         Some(match &*self.0.kind {
-            "topic.created" => format!("The topic {subject} was created"),
-            "topic.failed" => format!("The topic {subject} could not be created ({})", self.value("code")),
-            "topic.deleted" => format!("The topic {subject} was deleted"),
-            "topic.resized" => format!("The topic {subject} was expanded to {} partitions", self.value("new")),
-            "config.changed" if self.0.d.contains_key("resource") => self.setting(&self.value("resource")),
-            "config.changed" => self.setting(&subject),
-            "quota.changed" => self.setting(&self.value("entity")),
-            "feature.changed" => format!("The feature {} was set to level {}", self.value("key"), self.value("new")),
-            "acl.created" => format!("The ACL {} was created", self.value("acl")),
-            "acl.deleted" => format!("The ACL {} was deleted", self.value("acl")),
-            "credential.set" => format!("The {} password of {} was set", self.value("mechanism"), self.value("user")),
-            "credential.deleted" => {
+            TOPIC_CREATED => format!("The topic {subject} was created"),
+            TOPIC_FAILED => format!("The topic {subject} could not be created ({})", self.value("code")),
+            TOPIC_DELETED => format!("The topic {subject} was deleted"),
+            TOPIC_RESIZED => format!("The topic {subject} was expanded to {} partitions", self.value("new")),
+            CONFIG_CHANGED if self.0.d.contains_key("resource") => self.setting(&self.value("resource")),
+            CONFIG_CHANGED => self.setting(&subject),
+            QUOTA_CHANGED => self.setting(&self.value("entity")),
+            FEATURE_CHANGED => format!("The feature {} was set to level {}", self.value("key"), self.value("new")),
+            ACL_CREATED => format!("The ACL {} was created", self.value("acl")),
+            ACL_DELETED => format!("The ACL {} was deleted", self.value("acl")),
+            CREDENTIAL_SET => format!("The {} password of {} was set", self.value("mechanism"), self.value("user")),
+            CREDENTIAL_DELETED => {
                 format!("The {} password of {} was deleted", self.value("mechanism"), self.value("user"))
             }
-            "broker.unregistered" => format!("{subject} was unregistered"),
-            "voter.added" => format!("{subject} was added to the voters"),
-            "voter.removed" => format!("{subject} was removed from the voters"),
-            "records.deleted" => format!("The records of {subject} below offset {} were deleted", self.value("offset")),
-            "group.deleted" => format!("The group {subject} was deleted"),
-            "offsets.deleted" => format!("The group {subject} had offsets deleted"),
-            "offsets.set" => format!("The offsets of {subject} were set from outside the group"),
+            BROKER_UNREGISTERED => format!("{subject} was unregistered"),
+            VOTER_ADDED => format!("{subject} was added to the voters"),
+            VOTER_REMOVED => format!("{subject} was removed from the voters"),
+            RECORDS_DELETED => format!("The records of {subject} below offset {} were deleted", self.value("offset")),
+            GROUP_DELETED => format!("The group {subject} was deleted"),
+            OFFSETS_DELETED => format!("The group {subject} had offsets deleted"),
+            OFFSETS_SET => format!("The offsets of {subject} were set from outside the group"),
             _ => return None,
         })
     }

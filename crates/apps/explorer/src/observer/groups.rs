@@ -1,5 +1,6 @@
 //! Translates group coordinator events. The engine uses the same event and field names for both group protocols.
 
+use ottla_common::extension::event::names;
 use ottla_engine::EventKind;
 use ottla_engine::event::{FieldValue, GroupChange};
 
@@ -69,21 +70,21 @@ impl Observer {
         let is_joining = known.member(&member).is_some_and(|it| it.state == MemberState::Joining);
         let is_former = is_joining || self.member_ids.get(&from) != Some(&member_id);
         let details = match kind.name() {
-            "member.joined" => vec![Detail::MemberJoined { group, member }],
-            "member.left" => vec![Detail::MemberLeft { group, member, reason, is_former }],
-            "member.expired" if &*reason == "session_expired" => {
+            names::MEMBER_JOINED => vec![Detail::MemberJoined { group, member }],
+            names::MEMBER_LEFT => vec![Detail::MemberLeft { group, member, reason, is_former }],
+            names::MEMBER_EXPIRED if &*reason == "session_expired" => {
                 vec![
                     Detail::HeartbeatMissed { from, session_us },
                     Detail::MemberExpired { group, member, reason, is_former },
                 ]
             }
-            "member.expired" => vec![Detail::MemberExpired { group, member, reason, is_former }],
-            "rebalance.started" => {
+            names::MEMBER_EXPIRED => vec![Detail::MemberExpired { group, member, reason, is_former }],
+            names::REBALANCE_STARTED => {
                 vec![Detail::RebalanceStarted { group, reason }, state("PreparingRebalance", "Assigning")]
             }
-            "group.state" if is_empty => vec![state("Empty", "Empty")],
-            "group.state" => vec![state("CompletingRebalance", "Reconciling")],
-            "rebalance.finished" => vec![state("Stable", "Stable")],
+            names::GROUP_STATE if is_empty => vec![state("Empty", "Empty")],
+            names::GROUP_STATE => vec![state("CompletingRebalance", "Reconciling")],
+            names::REBALANCE_FINISHED => vec![state("Stable", "Stable")],
             _ => return None,
         };
 

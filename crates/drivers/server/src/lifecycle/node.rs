@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_common::extension::event::names;
 use ottla_common::log::StorageError;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
@@ -216,8 +217,10 @@ impl BoundNode {
         let events = EventLog::new(&config);
         if !config.is_broker {
             // A broker's start is known from its registration.
-            events
-                .add(Record::new(RecordKey::default(), "ctrl.started", Id::Controller(addresses.node_id)), clock.now());
+            events.add(
+                Record::new(RecordKey::default(), names::CTRL_STARTED, Id::Controller(addresses.node_id)),
+                clock.now(),
+            );
         }
         let setup = NodeSetup {
             config: config.clone(),

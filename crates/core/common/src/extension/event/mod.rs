@@ -1,6 +1,7 @@
 //! The events that nodes store and exchange (ADR 0035). `ottla-timeline` keeps and explains them.
 
 mod id;
+pub mod names;
 mod record;
 
 use schemars::JsonSchema;

@@ -2,6 +2,11 @@
 
 use alloc::string::String;
 
+use ottla_common::extension::event::names::*;
+
+use super::level::Level::Info;
+use super::table::events;
+
 /// Why a member was removed from the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LeaveReason {
@@ -46,41 +51,64 @@ pub enum Trigger {
     RecordsLost,
 }
 
-/// A change in the group, reported as an event.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+events! {
+    /// A change in the group, reported as an event.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub enum Change;
+
     /// A member was added.
-    Joined {
-        /// The member id.
-        member_id: String,
-    },
+    Joined { member_id: String } => Info, MEMBER_JOINED, { member: member_id };
+
     /// A member was removed.
-    Left {
-        /// The member id.
-        member_id: String,
-        /// Why the member was removed.
-        reason: LeaveReason,
-    },
+    Left { member_id: String, reason: LeaveReason }
+        => Info, leave_event(*reason), { member: member_id, reason: leave_reason(*reason) };
+
     /// A rebalance started, so every member must rejoin.
-    RebalanceStarted {
-        /// The cause of the rebalance.
-        trigger: Trigger,
-    },
+    RebalanceStarted { trigger: Trigger } => Info, REBALANCE_STARTED, { reason: trigger_name(*trigger) };
+
     /// A join phase completed with at least one member.
-    GenerationFormed {
-        /// The new generation id.
-        generation: i32,
-        /// The number of members.
-        members: usize,
-    },
+    GenerationFormed { generation: i32, members: usize }
+        => Info, GROUP_STATE, { state: "CompletingRebalance", gen: generation, members };
+
     /// A join phase completed with no members.
-    Emptied {
-        /// The new generation id.
-        generation: i32,
-    },
+    Emptied { generation: i32 } => Info, GROUP_STATE, { state: "Empty", gen: generation };
+
     /// The assignment was written and sent to the members.
-    Stable {
-        /// The generation id of the assignment.
-        generation: i32,
-    },
+    Stable { generation: i32 } => Info, REBALANCE_FINISHED, { gen: generation };
+}
+
+const fn leave_event(reason: LeaveReason) -> &'static str {
+    match reason {
+        LeaveReason::SessionExpired | LeaveReason::DidNotRejoin | LeaveReason::DidNotSync => MEMBER_EXPIRED,
+        LeaveReason::Replaced => MEMBER_FENCED,
+        LeaveReason::Requested | LeaveReason::GroupFull | LeaveReason::WriteFailed => MEMBER_LEFT,
+    }
+}
+
+const fn leave_reason(reason: LeaveReason) -> &'static str {
+    match reason {
+        LeaveReason::Requested => "requested",
+        LeaveReason::SessionExpired => "session_expired",
+        LeaveReason::DidNotRejoin => "did_not_rejoin",
+        LeaveReason::DidNotSync => "did_not_sync",
+        LeaveReason::Replaced => "replaced",
+        LeaveReason::GroupFull => "group_full",
+        LeaveReason::WriteFailed => "write_failed",
+    }
+}
+
+/// Returns the name of a classic rebalance's trigger, as used in events and the rebalance history.
+pub(crate) const fn trigger_name(trigger: Trigger) -> &'static str {
+    match trigger {
+        Trigger::MemberJoined => "member_joined",
+        Trigger::MemberLeft => "member_left",
+        Trigger::SessionExpired => "session_expired",
+        Trigger::SyncMissed => "sync_missed",
+        Trigger::ProtocolsChanged => "subscription_changed",
+        Trigger::LeaderRejoined => "leader_rejoined",
+        Trigger::StaticMemberReplaced => "static_member_replaced",
+        Trigger::WriteFailed => "write_failed",
+        Trigger::GroupTooLarge => "group_too_large",
+        Trigger::RecordsLost => "records_lost",
+    }
 }

@@ -12,16 +12,3 @@ pub enum Level {
     /// A problem that needs an operator's attention.
     Alarm,
 }
-
-impl Level {
-    /// Returns the level's name in the explorer's API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Trace => "trace",
-            Self::Info => "info",
-            Self::Notice => "notice",
-            Self::Alarm => "alarm",
-        }
-    }
-}

@@ -2,14 +2,17 @@
 //!
 //! Metrics, logs, the history checkers and the console consume this stream. If the observer is disabled, events are not
 //! built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
+//!
+//! Each event is one row of a [`table`]. The tables are in [`kind`] and in the modules that it refers to.
 
 pub(crate) mod classic_group;
 mod damage;
-mod describe;
 mod field;
 mod group;
+mod id;
 mod kind;
 mod level;
+mod log_line;
 mod loggers;
 pub(crate) mod metadata;
 pub mod modern_group;
@@ -20,6 +23,7 @@ mod poll_timeout;
 mod remote;
 mod share;
 mod stall;
+mod table;
 mod transaction;
 
 use alloc::format;
@@ -37,12 +41,14 @@ use crate::primitives::time::{Mono, Now};
 
 use metadata::{MetadataCause, MetadataEvent};
 
+pub(crate) use classic_group::trigger_name;
 pub use damage::DamageChange;
 pub use field::FieldValue;
-pub(crate) use group::{epoch_trigger, trigger_name};
-pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation};
+pub use group::GroupChange;
+pub use kind::{EventKind, ExpiryReason, Isolation};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
+pub(crate) use modern_group::epoch_trigger;
 pub use moves::MoveChange;
 pub use offset_expiry::{OffsetExpiryReason, UnreadExpiry};
 pub use operation::ControllerOperation;

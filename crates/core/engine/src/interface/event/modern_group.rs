@@ -3,6 +3,11 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use ottla_common::extension::event::names::*;
+
+use super::level::Level::{Alarm, Info};
+use super::table::events;
+
 /// Why a member was removed from the group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LeaveReason {
@@ -53,72 +58,88 @@ pub enum Trigger {
     Loaded,
 }
 
-/// A change in the group, reported as an event.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+events! {
+    /// A change in the group, reported as an event. `epoch` is the group epoch.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub enum Change;
+
     /// A member was added.
-    Joined {
-        /// The member id.
-        member_id: Arc<str>,
-    },
+    Joined { member_id: Arc<str> } => Info, MEMBER_JOINED, { member: member_id };
+
     /// A static member left temporarily. It keeps its partitions until its session times out.
-    LeftTemporarily {
-        /// The member id.
-        member_id: Arc<str>,
-    },
+    LeftTemporarily { member_id: Arc<str> } => Info, MEMBER_LEFT, { member: member_id, reason: "left_temporarily" };
+
     /// A member was removed.
-    Left {
-        /// The member id.
-        member_id: Arc<str>,
-        /// Why the member was removed.
-        reason: LeaveReason,
-    },
+    Left { member_id: Arc<str>, reason: LeaveReason }
+        => Info, leave_event(*reason), { member: member_id, reason: leave_reason(*reason) };
+
     /// The group epoch was bumped, so a new assignment is needed.
-    EpochBumped {
-        /// The new group epoch.
-        epoch: i32,
-        /// The cause of the bump.
-        trigger: Trigger,
-    },
-    /// A new target assignment was computed.
-    Assigned {
-        /// The group epoch of the assignment.
-        epoch: i32,
-        /// The cause of the first epoch bump since the previous assignment.
-        trigger: Trigger,
-        /// The number of partitions that changed owner or were assigned for the first time.
-        moved: usize,
-        /// The number of members.
-        members: usize,
-    },
-    /// A pattern could not be matched against the current topics. Its subscribers keep the previous matches.
-    PatternFailed {
-        /// The error message, which includes the pattern.
-        reason: String,
-    },
+    EpochBumped { epoch: i32, trigger: Trigger }
+        => Info, REBALANCE_STARTED, { gen: epoch, reason: epoch_trigger(*trigger) };
+
+    /// A new target assignment was computed. `trigger` caused the first epoch bump since the previous one. `moved`
+    /// counts the partitions that changed owner or were assigned for the first time.
+    Assigned { epoch: i32, trigger: Trigger, moved: usize, members: usize }
+        => Info, GROUP_STATE, { state: "Reconciling", gen: epoch, members, moved };
+
+    /// The pattern in `reason` could not be matched against the current topics. Its subscribers keep the previous
+    /// matches.
+    PatternFailed { reason: String } => Alarm, PATTERN_FAILED, { reason };
+
     /// The state of a share group's new partitions could not be created, so they are not assigned yet.
-    InitializationFailed {
-        /// The error message.
-        reason: String,
-    },
-    /// A streams group cannot assign tasks.
-    NotReady {
-        /// Which topics are missing or incorrectly partitioned.
-        reason: String,
-    },
+    InitializationFailed { reason: String } => Alarm, SHARE_INIT_FAILED, { reason };
+
+    /// A streams group cannot assign tasks. `reason` says which topics are missing or incorrectly partitioned.
+    NotReady { reason: String } => Info, GROUP_STATE, { state: "NotReady", reason };
+
     /// A member of a streams group asked all instances of its application to stop.
-    ShutdownRequested {
-        /// The member id.
-        member_id: Arc<str>,
-    },
-    /// Every member has reached its target assignment.
-    Stable {
-        /// The assignment epoch.
-        epoch: i32,
-    },
+    ShutdownRequested { member_id: Arc<str> } => Alarm, GROUP_SHUTDOWN, { member: member_id };
+
+    /// Every member has reached the target assignment of this epoch.
+    Stable { epoch: i32 } => Info, REBALANCE_FINISHED, { gen: epoch };
+
     /// The last member left.
-    Emptied {
-        /// The group epoch.
-        epoch: i32,
-    },
+    Emptied { epoch: i32 } => Info, GROUP_STATE, { state: "Empty", gen: epoch };
+}
+
+const fn leave_event(reason: LeaveReason) -> &'static str {
+    match reason {
+        LeaveReason::Requested => MEMBER_LEFT,
+        LeaveReason::Replaced => MEMBER_FENCED,
+        LeaveReason::SessionExpired
+        | LeaveReason::DidNotRevoke
+        | LeaveReason::DidNotRejoin
+        | LeaveReason::DidNotSync => MEMBER_EXPIRED,
+    }
+}
+
+const fn leave_reason(reason: LeaveReason) -> &'static str {
+    match reason {
+        LeaveReason::Requested => "requested",
+        LeaveReason::SessionExpired => "session_expired",
+        LeaveReason::DidNotRevoke => "did_not_revoke",
+        LeaveReason::Replaced => "replaced",
+        LeaveReason::DidNotRejoin => "did_not_rejoin",
+        LeaveReason::DidNotSync => "did_not_sync",
+    }
+}
+
+/// Returns the name of an epoch bump's trigger, as used in events and the rebalance history.
+pub(crate) const fn epoch_trigger(trigger: Trigger) -> &'static str {
+    match trigger {
+        Trigger::MemberJoined => "member_joined",
+        Trigger::MemberLeft => "member_left",
+        Trigger::SessionExpired => "session_expired",
+        Trigger::RebalanceMissed => "rebalance_missed",
+        Trigger::SubscriptionChanged => "subscription_changed",
+        Trigger::PatternResolved => "pattern_resolved",
+        Trigger::AssignorChanged => "assignor_changed",
+        Trigger::RackChanged => "rack_changed",
+        Trigger::TopicsChanged => "topics_changed",
+        Trigger::PartitionsInitialized => "partitions_initialized",
+        Trigger::OffsetsReset => "offsets_reset",
+        Trigger::MemberChanged => "member_changed",
+        Trigger::ConfigChanged => "config_changed",
+        Trigger::Loaded => "loaded",
+    }
 }

@@ -1,5 +1,6 @@
 //! Selects the engine's events for the history, and converts them to records.
 
+use ottla_common::extension::event::names;
 use ottla_engine::event::{Cause, ControllerOperation, FieldValue, Level};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind};
@@ -26,7 +27,7 @@ pub(super) fn is_notable(event: &Event) -> bool {
         EventKind::Metadata(MetadataEventKind::RecordCommitted { .. } | MetadataEventKind::SnapshotWritten { .. })
         | EventKind::LogTruncated { bytes: 0, .. } => false,
         EventKind::Metadata(_) | EventKind::BrokerStopping { .. } => true,
-        EventKind::Group { .. } => event.kind.name() != "group.state",
+        EventKind::Group { .. } => event.kind.name() != names::GROUP_STATE,
         kind => kind.level() >= Level::Notice,
     }
 }
@@ -61,7 +62,7 @@ pub(super) fn to_record(event: &Event) -> Record {
         None => Record::new(key, kind, Id::Broker(event.node.get())).with("resource", subject),
     };
 
-    if event.kind.level() == Level::Alarm || kind == "part.offline" {
+    if event.kind.level() == Level::Alarm || kind == names::PART_OFFLINE {
         record.level = ottla_timeline::Level::Alarm;
     }
 

@@ -10,7 +10,7 @@ use ottla_common::extension::access::DeniedAction;
 use ottla_common::extension::clients::{
     self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription,
 };
-use ottla_common::extension::event::{self, Id, Part, Record, RecordKey};
+use ottla_common::extension::event::{self, Id, Part, Record, RecordKey, names};
 use ottla_common::extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
 use ottla_common::extension::traffic::ThroughputSample;
 use ottla_common::remote::{Completeness, RestorableTopic};
@@ -27,7 +27,7 @@ use crate::history::SHARE_GROUP;
 /// The cause of each added problem.
 pub(crate) const PROBLEM_CAUSE: &str = "/private/path";
 /// The kind of the added events that need DESCRIBE_CONFIGS.
-pub(crate) const CONFIG_EVENT: &str = "config.changed";
+pub(crate) const CONFIG_EVENT: &str = names::CONFIG_CHANGED;
 /// The principal of the added client that is not the reader's own.
 pub(crate) const OTHER_USER: &str = "User:other";
 
@@ -162,11 +162,12 @@ impl ReportSource for Facts<'_> {
     fn events(&self, _query: &event::Query) -> Vec<Record> {
         let event = |kind, subject| Record::new(RecordKey::default(), kind, subject);
 
-        let mut events = vec![event(CONFIG_EVENT, Id::Cluster), event("group.deleted", Id::Group(SHARE_GROUP.into()))];
+        let mut events =
+            vec![event(CONFIG_EVENT, Id::Cluster), event(names::GROUP_DELETED, Id::Group(SHARE_GROUP.into()))];
         for PartitionName { topic, .. } in self.partitions() {
-            events.push(event("leader.elected", Id::Partition(Part::of(&topic, 0))));
-            events.push(event("balancer.moving", Id::Cluster).with("topic", &*topic));
-            events.push(event("topic.created", Id::Topic(topic)));
+            events.push(event(names::LEADER_ELECTED, Id::Partition(Part::of(&topic, 0))));
+            events.push(event(names::BALANCER_MOVING, Id::Cluster).with("topic", &*topic));
+            events.push(event(names::TOPIC_CREATED, Id::Topic(topic)));
         }
         events
     }
