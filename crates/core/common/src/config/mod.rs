@@ -4,9 +4,10 @@
 //! any Kafka cluster.
 
 pub mod broker;
-mod client_metrics;
+pub mod client_metrics;
 pub mod cost;
-mod group;
+pub mod group;
+mod inherited;
 mod key;
 mod owner;
 pub mod prefix;

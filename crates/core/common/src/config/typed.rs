@@ -1,4 +1,4 @@
-//! Names each broker and topic config with a constant, so that a wrong name or type does not compile.
+//! Names each config with a constant, so that a wrong name or type does not compile.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -6,7 +6,8 @@ use core::ops::RangeInclusive;
 
 use ottla_protocol::records::Compression;
 
-use super::{ConfigMap, ModernGroupSettings, classic_group, consumer_group, streams_group};
+use super::modern_group::{CONSUMER, GroupKeys, SHARE, STREAMS};
+use super::{ConfigMap, ModernGroupSettings, classic_group, consumer_group, group, streams_group};
 
 /// Maps a codec id from the record batch format. As in Kafka, an unknown id means no compression.
 pub(super) const fn codec(number: i64) -> Compression {
@@ -23,27 +24,30 @@ impl GroupsConfig {
     /// Returns the range that the broker allows for a group config, or `None` if the broker sets no range for it.
     #[must_use]
     pub fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
-        match name.split_once('.')? {
-            ("consumer", name) => self.consumer.common.bounds(name),
-            ("share", name) => self.share.bounds(name),
-            ("streams", "num.standby.replicas") => Some(&self.streams.standby_replica_counts),
-            ("streams", name) => self.streams.common.bounds(name),
-            _ => None,
+        if name == group::STREAMS_NUM_STANDBY_REPLICAS.name {
+            return Some(&self.streams.standby_replica_counts);
         }
+        self.by_type().into_iter().find_map(|(keys, settings)| settings.bounds(keys, name))
     }
 
     /// Checks that a group's configs let its members send a heartbeat before their session times out.
     pub(crate) fn check_sessions(&self, own: &ConfigMap) -> Result<(), String> {
-        let types = [("consumer", &self.consumer.common), ("share", &self.share), ("streams", &self.streams.common)];
-        for (name, defaults) in types {
+        for (keys, defaults) in self.by_type() {
             let mut settings = defaults.clone();
-            settings.apply(name, own);
+            settings.apply(keys, own);
             if settings != *defaults && settings.session_timeout_ms <= settings.heartbeat_interval_ms {
-                return Err(format!("{name}.session.timeout.ms must be greater than {name}.heartbeat.interval.ms"));
+                return Err(format!(
+                    "{} must be greater than {}",
+                    keys.own_session_timeout, keys.own_heartbeat_interval
+                ));
             }
         }
 
         Ok(())
+    }
+
+    const fn by_type(&self) -> [(&GroupKeys, &ModernGroupSettings); 3] {
+        [(&CONSUMER, &self.consumer.common), (&SHARE, &self.share), (&STREAMS, &self.streams.common)]
     }
 }
 

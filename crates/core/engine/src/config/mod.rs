@@ -55,7 +55,7 @@ pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, ch
 pub use ottla_common::config::prefix::{is_security_property, prefixed, unprefixed};
 pub use ottla_common::config::{
     CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Key, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator,
-    broker,
+    broker, group,
 };
 pub use registry::RegistryConfig;
 pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};

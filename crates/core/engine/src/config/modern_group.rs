@@ -1,12 +1,10 @@
 //! The settings that consumer, share and streams groups have in common. `TYPE` stands for the name of the group type.
 
-use alloc::format;
 use core::ops::RangeInclusive;
 
-use super::Key;
-use super::broker;
 use super::layers::ConfigMap;
 use super::reader::Reader;
+use super::{Key, broker, group};
 
 /// The broker's settings for one group type, or the effective settings of one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,21 +40,22 @@ impl AsRef<Self> for ModernGroupSettings {
 }
 
 impl ModernGroupSettings {
-    /// Returns the allowed range of a group config, given its name without the `TYPE.` prefix.
-    pub(super) fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
-        match name {
-            "session.timeout.ms" => Some(&self.session_timeouts_ms),
-            "heartbeat.interval.ms" => Some(&self.heartbeat_intervals_ms),
-            "assignment.interval.ms" => Some(&self.assignment_intervals_ms),
-            _ => None,
-        }
+    /// Returns the allowed range of a group config, if it is one of `keys`.
+    pub(super) fn bounds(&self, keys: &GroupKeys, name: &str) -> Option<&RangeInclusive<i32>> {
+        let bounded = [
+            (keys.own_session_timeout, &self.session_timeouts_ms),
+            (keys.own_heartbeat_interval, &self.heartbeat_intervals_ms),
+            (keys.own_assignment_interval, &self.assignment_intervals_ms),
+        ];
+        bounded.into_iter().find(|(key, _)| key.name == name).map(|(_, bounds)| bounds)
     }
 
     /// Applies the configs of one group.
-    pub(crate) fn apply(&mut self, group_type: &str, own: &ConfigMap) {
-        let value = |name| clamped(own, &format!("{group_type}.{name}"), self.bounds(name)?);
-        let [session, heartbeat, assignment] =
-            ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"].map(value);
+    pub(crate) fn apply(&mut self, keys: &GroupKeys, own: &ConfigMap) {
+        let session = clamped(own, keys.own_session_timeout, &self.session_timeouts_ms);
+        let heartbeat = clamped(own, keys.own_heartbeat_interval, &self.heartbeat_intervals_ms);
+        let assignment = clamped(own, keys.own_assignment_interval, &self.assignment_intervals_ms);
+
         self.session_timeout_ms = session.unwrap_or(self.session_timeout_ms);
         self.heartbeat_interval_ms = heartbeat.unwrap_or(self.heartbeat_interval_ms);
         self.assignment_interval_ms = assignment.or(self.assignment_interval_ms);
@@ -81,20 +80,27 @@ impl ModernGroupSettings {
 
 /// Returns a group's own value of an integer config. The value is clamped, because the broker's bounds may have changed
 /// since it was set.
-pub(crate) fn clamped(own: &ConfigMap, name: &str, bounds: &RangeInclusive<i32>) -> Option<i32> {
-    let value = own.get(name)?.trim().parse::<i32>().ok()?;
+pub(crate) fn clamped(own: &ConfigMap, key: Key<i32>, bounds: &RangeInclusive<i32>) -> Option<i32> {
+    let value = own.get(key.name)?.trim().parse::<i32>().ok()?;
     Some(value.clamp(*bounds.start(), (*bounds.end()).max(*bounds.start())))
 }
 
-/// The properties of one group type. An array has a setting, its minimum and its maximum.
-pub(super) struct GroupKeys {
+/// The configs that a group of one type may set, and the broker's properties for that type. An array has a setting, its
+/// minimum and its maximum.
+pub(crate) struct GroupKeys {
+    pub(super) own_session_timeout: Key<i32>,
+    pub(super) own_heartbeat_interval: Key<i32>,
+    own_assignment_interval: Key<i32>,
     session_timeout: [Key<i32>; 3],
     heartbeat_interval: [Key<i32>; 3],
     assignment_interval: [Key<i32>; 3],
     max_size: Key<i32>,
 }
 
-pub(super) const CONSUMER: GroupKeys = GroupKeys {
+pub(crate) const CONSUMER: GroupKeys = GroupKeys {
+    own_session_timeout: group::CONSUMER_SESSION_TIMEOUT_MS,
+    own_heartbeat_interval: group::CONSUMER_HEARTBEAT_INTERVAL_MS,
+    own_assignment_interval: group::CONSUMER_ASSIGNMENT_INTERVAL_MS,
     session_timeout: [
         broker::GROUP_CONSUMER_SESSION_TIMEOUT_MS,
         broker::GROUP_CONSUMER_MIN_SESSION_TIMEOUT_MS,
@@ -113,7 +119,10 @@ pub(super) const CONSUMER: GroupKeys = GroupKeys {
     max_size: broker::GROUP_CONSUMER_MAX_SIZE,
 };
 
-pub(super) const SHARE: GroupKeys = GroupKeys {
+pub(crate) const SHARE: GroupKeys = GroupKeys {
+    own_session_timeout: group::SHARE_SESSION_TIMEOUT_MS,
+    own_heartbeat_interval: group::SHARE_HEARTBEAT_INTERVAL_MS,
+    own_assignment_interval: group::SHARE_ASSIGNMENT_INTERVAL_MS,
     session_timeout: [
         broker::GROUP_SHARE_SESSION_TIMEOUT_MS,
         broker::GROUP_SHARE_MIN_SESSION_TIMEOUT_MS,
@@ -132,7 +141,10 @@ pub(super) const SHARE: GroupKeys = GroupKeys {
     max_size: broker::GROUP_SHARE_MAX_SIZE,
 };
 
-pub(super) const STREAMS: GroupKeys = GroupKeys {
+pub(crate) const STREAMS: GroupKeys = GroupKeys {
+    own_session_timeout: group::STREAMS_SESSION_TIMEOUT_MS,
+    own_heartbeat_interval: group::STREAMS_HEARTBEAT_INTERVAL_MS,
+    own_assignment_interval: group::STREAMS_ASSIGNMENT_INTERVAL_MS,
     session_timeout: [
         broker::GROUP_STREAMS_SESSION_TIMEOUT_MS,
         broker::GROUP_STREAMS_MIN_SESSION_TIMEOUT_MS,

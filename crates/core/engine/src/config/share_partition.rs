@@ -3,17 +3,15 @@
 use alloc::string::String;
 use core::ops::RangeInclusive;
 
-use super::Key;
-use super::broker;
 use super::layers::ConfigMap;
 use super::offset_reset::OffsetReset;
 use super::reader::Reader;
-use super::topic;
+use super::{Key, broker, group, topic};
 
 /// The group config that names the dead-letter topic.
-pub(crate) const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+pub(crate) const DEAD_LETTER_TOPIC: &str = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name;
 /// The group config that copies a record's key and value into its dead letter.
-pub(crate) const DEAD_LETTER_COPIES: &str = "errors.deadletterqueue.copy.record.enable";
+pub(crate) const DEAD_LETTER_COPIES: &str = group::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE.name;
 /// The topic config that lets share groups use a topic as their dead-letter topic.
 pub(crate) const DEAD_LETTERS_ALLOWED: &str = topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE.name;
 /// The broker property with the prefix that the name of a dead-letter topic must have.
@@ -107,35 +105,39 @@ impl Reader<'_> {
 impl SharePartitionConfig {
     /// Returns the range that the broker allows for a group config, if it is one of a share-partition's.
     pub(crate) fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
-        match name {
-            "share.record.lock.duration.ms" => Some(&self.lock_duration_ms.bounds),
-            "share.delivery.count.limit" => Some(&self.delivery_count_limit.bounds),
-            "share.partition.max.record.locks" => Some(&self.max_record_locks.bounds),
-            "share.release.backoff.ms" | "share.release.backoff.max.ms" => Some(&self.backoff_ms.bounds),
-            _ => None,
-        }
+        let bounded = [
+            (group::SHARE_RECORD_LOCK_DURATION_MS, &self.lock_duration_ms),
+            (group::SHARE_DELIVERY_COUNT_LIMIT, &self.delivery_count_limit),
+            (group::SHARE_PARTITION_MAX_RECORD_LOCKS, &self.max_record_locks),
+            (group::SHARE_RELEASE_BACKOFF_MS, &self.backoff_ms),
+            (group::SHARE_RELEASE_BACKOFF_MAX_MS, &self.backoff_ms),
+        ];
+        bounded.into_iter().find(|(key, _)| key.name == name).map(|(_, setting)| &setting.bounds)
     }
 
     /// Applies a group's overrides, clamped to the broker's current bounds.
     pub(crate) fn settings<'a>(&self, overrides: &'a ConfigMap) -> Settings<'a> {
         let text = |name: &str| overrides.get(name).map(|text| text.trim());
-        let flag = |name, default| text(name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
-        let own = |name, Bounded { bounds, .. }: &Bounded| {
-            Some(text(name)?.parse::<i32>().ok()?.min(*bounds.end()).max(*bounds.start()))
+        let flag = |key: Key<bool>, default| text(key.name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
+        let own = |key: Key<i32>, Bounded { bounds, .. }: &Bounded| {
+            Some(text(key.name)?.parse::<i32>().ok()?.min(*bounds.end()).max(*bounds.start()))
         };
-        let number = |name, setting: &Bounded| own(name, setting).unwrap_or(setting.default);
+        let number = |key, setting: &Bounded| own(key, setting).unwrap_or(setting.default);
 
-        let max_ms = own("share.release.backoff.max.ms", &self.backoff_ms).unwrap_or(*self.backoff_ms.bounds.end());
-        let first_ms = number("share.release.backoff.ms", &self.backoff_ms).min(max_ms);
-        let limit = number("share.delivery.count.limit", &self.delivery_count_limit);
+        let max_ms =
+            own(group::SHARE_RELEASE_BACKOFF_MAX_MS, &self.backoff_ms).unwrap_or(*self.backoff_ms.bounds.end());
+        let first_ms = number(group::SHARE_RELEASE_BACKOFF_MS, &self.backoff_ms).min(max_ms);
+        let limit = number(group::SHARE_DELIVERY_COUNT_LIMIT, &self.delivery_count_limit);
         Settings {
-            lock_duration_ms: number("share.record.lock.duration.ms", &self.lock_duration_ms),
+            lock_duration_ms: number(group::SHARE_RECORD_LOCK_DURATION_MS, &self.lock_duration_ms),
             delivery_count_limit: i16::try_from(limit).unwrap_or(i16::MAX),
-            max_record_locks: number("share.partition.max.record.locks", &self.max_record_locks).unsigned_abs().into(),
-            is_read_committed: text("share.isolation.level") == Some("read_committed"),
-            allows_renewal: flag("share.renew.acknowledge.enable", true),
-            offset_reset: text("share.auto.offset.reset").and_then(OffsetReset::parse),
-            backoff_ms: match text("share.release.backoff.mode") {
+            max_record_locks: number(group::SHARE_PARTITION_MAX_RECORD_LOCKS, &self.max_record_locks)
+                .unsigned_abs()
+                .into(),
+            is_read_committed: text(group::SHARE_ISOLATION_LEVEL.name) == Some("read_committed"),
+            allows_renewal: flag(group::SHARE_RENEW_ACKNOWLEDGE_ENABLE, true),
+            offset_reset: text(group::SHARE_AUTO_OFFSET_RESET.name).and_then(OffsetReset::parse),
+            backoff_ms: match text(group::SHARE_RELEASE_BACKOFF_MODE.name) {
                 Some("fixed") => (first_ms, first_ms),
                 Some("exponential") | None => (first_ms, max_ms),
                 Some(_) => (0, 0),

@@ -4,11 +4,10 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use super::broker;
 use super::layers::ConfigMap;
-use super::modern_group;
 use super::modern_group::{ModernGroupSettings, clamped};
 use super::reader::Reader;
+use super::{broker, group, modern_group};
 
 /// The broker's settings for streams groups, or the effective settings of one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,16 +33,16 @@ impl AsRef<ModernGroupSettings> for Settings {
 impl Settings {
     /// Applies the configs of one group.
     pub(crate) fn apply(&mut self, own: &ConfigMap) {
-        self.common.apply("streams", own);
-        if let Some(count) = clamped(own, "streams.num.standby.replicas", &self.standby_replica_counts) {
+        self.common.apply(&modern_group::STREAMS, own);
+        if let Some(count) = clamped(own, group::STREAMS_NUM_STANDBY_REPLICAS, &self.standby_replica_counts) {
             self.standby_replicas = count;
         }
 
-        if let Some(ms) = clamped(own, "streams.initial.rebalance.delay.ms", &(0..=i32::MAX)) {
+        if let Some(ms) = clamped(own, group::STREAMS_INITIAL_REBALANCE_DELAY_MS, &(0..=i32::MAX)) {
             self.initial_rebalance_delay_ms = ms;
         }
 
-        if let Some(tags) = own.get("streams.rack.aware.assignment.tags") {
+        if let Some(tags) = own.get(group::STREAMS_RACK_AWARE_ASSIGNMENT_TAGS.name) {
             let tags = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty());
             self.rack_aware_tags = tags.map(|tag| tag.to_string()).collect();
         }

@@ -2,12 +2,12 @@
 
 use ottla_protocol::records::SubjectNameStrategy;
 
-use super::{key, same};
 use crate::config::Cost::Nothing;
 use crate::config::Owner::{Operation, Portable};
 use crate::config::Validator::{Any, Ids, OneOf};
-use crate::config::cost;
+use crate::config::inherited::{key, same};
 use crate::config::typed::keys;
+use crate::config::{broker, cost};
 
 const STRATEGIES: [&str; 3] = SubjectNameStrategy::CLASS_NAMES;
 
@@ -48,7 +48,7 @@ keys! {
         "Raised by each process of `ottla mirror` in the topic that holds the mirror's state, to fence the earlier \
          ones.";
     OTTLA_FLUSH_BEFORE_ACK: Boolean = "ottla.flush.before.ack",
-        "true", Any, (Portable, cost::FLUSH_BEFORE_ACK), &[same(crate::config::broker::OTTLA_FLUSH_BEFORE_ACK.name)],
+        "true", Any, (Portable, cost::FLUSH_BEFORE_ACK), &[same(broker::OTTLA_FLUSH_BEFORE_ACK)],
         "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \
          in Apache Kafka, a power loss can take recent records. Transactions are flushed in either case.";
     OTTLA_RETENTION_HOLD_GROUPS: List = "ottla.retention.hold.groups",

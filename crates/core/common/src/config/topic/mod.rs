@@ -7,7 +7,7 @@ pub mod restore;
 
 pub use self::extensions::*;
 pub use self::kafka::*;
-use super::{ConfigKey, ConfigType, Cost, Owner, Status, Synonym, Unit, UpdateMode, Validator};
+use super::ConfigKey;
 
 /// The topic config, and its broker default, that sets whether records are flushed before they are committed.
 pub const FLUSH_BEFORE_ACK: &str = OTTLA_FLUSH_BEFORE_ACK.name;
@@ -28,42 +28,4 @@ pub fn inheriting(name: &str) -> Option<&'static ConfigKey> {
 /// Returns Apache Kafka's topic configs, and then Ottla's.
 pub fn all() -> impl Iterator<Item = &'static ConfigKey> {
     KEYS.iter().chain(EXTENSIONS)
-}
-
-const fn key(
-    name: &'static str,
-    kind: ConfigType,
-    default: &'static str,
-    validator: Validator,
-    (owner, cost): (Owner, Cost),
-    synonyms: &'static [Synonym],
-    doc: &'static str,
-) -> ConfigKey {
-    let doc = ConfigKey::doc(doc);
-    ConfigKey {
-        name,
-        kind,
-        default: Some(default),
-        validator,
-        update: UpdateMode::ClusterWide(owner, cost),
-        status: Status::Supported,
-        doc,
-        synonyms,
-    }
-}
-
-const fn same(name: &'static str) -> Synonym {
-    Synonym { name, unit: Unit::Same }
-}
-
-const fn milliseconds(name: &'static str) -> Synonym {
-    Synonym { name, unit: Unit::Milliseconds }
-}
-
-const fn minutes(name: &'static str) -> Synonym {
-    Synonym { name, unit: Unit::Minutes }
-}
-
-const fn hours(name: &'static str) -> Synonym {
-    Synonym { name, unit: Unit::Hours }
 }

@@ -32,7 +32,7 @@ use super::modern::{
 };
 use crate::api::ApiError;
 use crate::config::consumer_group::{Assignor, Migration, Settings};
-use crate::config::{ConfigMap, GroupsConfig};
+use crate::config::{ConfigMap, GroupsConfig, modern_group};
 
 pub(super) type ConsumerGroup = ModernGroup<Consumer>;
 pub(super) type Context<'a> = modern::Context<'a, Consumer>;
@@ -74,7 +74,7 @@ impl Protocol for Consumer {
     fn settings<'a>(config: &'a GroupsConfig, own: &ConfigMap) -> Cow<'a, Settings> {
         let mut settings = Cow::Borrowed(&config.consumer);
         if !own.is_empty() {
-            settings.to_mut().common.apply(Self::TYPE.name(), own);
+            settings.to_mut().common.apply(&modern_group::CONSUMER, own);
         }
         settings
     }

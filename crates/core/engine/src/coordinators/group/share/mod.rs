@@ -27,7 +27,7 @@ use super::modern::{
 };
 use super::{GroupType, text_bytes};
 use crate::api::ApiError;
-use crate::config::{ConfigMap, GroupsConfig, ModernGroupSettings};
+use crate::config::{ConfigMap, GroupsConfig, ModernGroupSettings, modern_group};
 use crate::primitives::time::Mono;
 
 pub(super) use partitions::StateOperations;
@@ -82,7 +82,7 @@ impl Protocol for Share {
     fn settings<'a>(config: &'a GroupsConfig, own: &ConfigMap) -> Cow<'a, ModernGroupSettings> {
         let mut settings = Cow::Borrowed(&config.share);
         if !own.is_empty() {
-            settings.to_mut().apply(Self::TYPE.name(), own);
+            settings.to_mut().apply(&modern_group::SHARE, own);
         }
         settings
     }
