@@ -1,9 +1,9 @@
 //! The active controller, which generates metadata records while this node leads the quorum.
 //!
-//! Clients and brokers, including this node's own broker, send it [requests]. The controller's image
-//! runs ahead of the committed image: it includes every record emitted so far, so each operation sees the effects of
-//! earlier uncommitted ones. An operation's records normally form one batch and therefore commit atomically. A response
-//! is held until the records that it depends on are committed.
+//! Clients and brokers, including this node's own broker, send it [requests]. The controller's image runs ahead of the
+//! committed image: it includes every record emitted so far, so each operation sees the effects of earlier uncommitted
+//! ones. An operation's records normally form one batch and therefore commit atomically. A response is held until
+//! the records that it depends on are committed.
 //!
 //! [requests]: crate::interface::controller::ControllerRequest
 

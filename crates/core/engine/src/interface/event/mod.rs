@@ -3,7 +3,7 @@
 //! Metrics, logs, the history checkers and the console consume this stream. If the observer is disabled, events are not
 //! built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
 //!
-//! Each event is one row of a [`table`]. The tables are in [`kind`] and in the modules that it refers to.
+//! Each event is one row of the macro in `table`. The rows are in `kind`, and in the modules that it refers to.
 
 pub(crate) mod classic_group;
 mod damage;
