@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, Result};
+use ottla_common::config::broker;
 pub use ottla_common::extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
 use ottla_common::extension::report::BackupStatusRequest;
 
@@ -79,8 +80,8 @@ impl BackupRequest {
     /// Fails without DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster, or without an active controller.
     pub(crate) async fn submit(self, admin: &Admin, status: &BackupStatus) -> Result<i64> {
         let name = match self {
-            Self::Update => "ottla.backup.request",
-            Self::Purge => "ottla.backup.purge.request",
+            Self::Update => broker::OTTLA_BACKUP_REQUEST.name,
+            Self::Purge => broker::OTTLA_BACKUP_PURGE_REQUEST.name,
         };
 
         // The config is ahead of the status while a request is pending, and behind it if it has been deleted.

@@ -9,12 +9,13 @@ use ottla_common::config::broker;
 
 use crate::Listing;
 
-const RETENTION_MS: &str = "log.retention.ms";
+const RETENTION_MS: &str = broker::LOG_RETENTION_MS.name;
 /// The properties that set the retention time, in order of precedence, with their units in ms.
 const RETENTION_TIMES: [(&str, i64); 3] =
-    [(RETENTION_MS, 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
+    [(RETENTION_MS, 1), (broker::LOG_RETENTION_MINUTES.name, 60_000), (broker::LOG_RETENTION_HOURS.name, 3_600_000)];
 /// Compared in addition to the dynamic configs that can cost records.
-const OTHER_SETTINGS: [&str; 3] = ["authorizer.class.name", "message.max.bytes", "offsets.retention.minutes"];
+const OTHER_SETTINGS: [&str; 3] =
+    [broker::AUTHORIZER_CLASS_NAME.name, broker::MESSAGE_MAX_BYTES.name, broker::OFFSETS_RETENTION_MINUTES.name];
 /// Compared like a setting, because a broker with another authorizer may not reveal it.
 const ACCESS: &str = "access for this user";
 

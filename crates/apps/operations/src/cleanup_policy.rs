@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode};
+use ottla_common::config::topic;
 use ottla_common::config::topic::hold::HOLD_GROUPS;
 
 use crate::DETAIL_TIMEOUT;
@@ -42,12 +43,15 @@ pub fn max_timestamp_age(configs: &[ConfigEntry]) -> Option<Duration> {
 
     // `*` holds nothing in a topic that no group reads.
     let is_held = value(HOLD_GROUPS).is_some_and(|groups| !matches!(groups.trim(), "" | "*"));
-    if is_held || !value("cleanup.policy")?.contains("delete") || value("message.timestamp.type")? != "CreateTime" {
+    if is_held
+        || !value(topic::CLEANUP_POLICY.name)?.contains("delete")
+        || value(topic::MESSAGE_TIMESTAMP_TYPE.name)? != "CreateTime"
+    {
         return None;
     }
 
     // -1 stands for no limit, and does not parse.
-    value("retention.ms")?.parse().ok().map(Duration::from_millis)
+    value(topic::RETENTION_MS.name)?.parse().ok().map(Duration::from_millis)
 }
 
 /// Returns `None` if the topic's configs cannot be read. That is no error, because neither producing nor trimming needs
@@ -59,5 +63,5 @@ pub async fn read_configs(admin: &Admin, topic: &str) -> Option<Vec<ConfigEntry>
 }
 
 async fn read_policy(admin: &Admin, topic: &str) -> Option<String> {
-    read_configs(admin, topic).await?.into_iter().find(|entry| entry.name == "cleanup.policy")?.value
+    read_configs(admin, topic).await?.into_iter().find(|entry| entry.name == topic::CLEANUP_POLICY.name)?.value
 }

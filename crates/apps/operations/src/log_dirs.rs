@@ -5,6 +5,7 @@ use std::path::Path;
 
 use ottla_client::admin::{ConfigResource, LogDir};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use ottla_common::config::broker;
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
@@ -13,8 +14,8 @@ use crate::text::abbreviate;
 
 /// Stands for every log directory of a broker.
 pub const ALL_LOG_DIRS: &str = "*";
-const LOG_DIRS: &str = "log.dirs";
-const CORDONED: &str = "cordoned.log.dirs";
+const LOG_DIRS: &str = broker::LOG_DIRS.name;
+const CORDONED: &str = broker::CORDONED_LOG_DIRS.name;
 
 /// The move of a replica to another log directory of its broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

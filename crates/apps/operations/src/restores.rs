@@ -2,6 +2,7 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Result};
+use ottla_common::config::topic::restore::RESTORE_ID;
 
 /// Explains why a topic that has a [`restore_id`] exists but is not listed.
 pub const HIDDEN_TOPIC_HINT: &str =
@@ -15,7 +16,7 @@ pub const HIDDEN_TOPIC_HINT: &str =
 pub async fn restore_id(admin: &Admin, topic: &str) -> Result<Option<String>> {
     let mut results = admin.describe_configs([ConfigResource::Topic(topic.into())]).await;
     match results.pop_first().map(|(_, result)| result) {
-        Some(Ok(entries)) => Ok(entries.into_iter().find(|it| it.name == "ottla.restore.id").and_then(|it| it.value)),
+        Some(Ok(entries)) => Ok(entries.into_iter().find(|it| it.name == RESTORE_ID).and_then(|it| it.value)),
         Some(Err(error)) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => Err(error),
         Some(Err(_)) | None => Ok(None),
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join4;
 use ottla_client::admin::{ConfigEntry, ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, Offset, Result, Timestamp};
+use ottla_common::config::topic;
 use ottla_common::config::topic::hold::HOLD_GROUPS;
 use ottla_common::log::{Forecast, WaitsFor};
 use schemars::JsonSchema;
@@ -17,7 +18,7 @@ use crate::topic_usage::{LastWrites, times_of};
 use crate::units::{format_bytes, format_duration};
 use crate::{DETAIL_TIMEOUT, MAX_CLOCK_SKEW_MS, now_ms};
 
-const CONFIGS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
+const CONFIGS: [&str; 3] = [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name];
 
 /// The Unix times of the years 2001 to 2286 in seconds. As milliseconds, they are all in 1970.
 const TIMES_IN_SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ottla_client::admin::NewTopic;
 use ottla_client::{ConsumerBuilder, ProducerBuilder, Record, Result};
+use ottla_common::config::topic;
 use ottla_common::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
@@ -26,7 +27,7 @@ const USERS: u64 = 50;
 
 /// These configs keep the log at a few megabytes, however long the traffic runs. `segment.ms` is short because
 /// retention deletes only closed segments.
-const RETENTION: [(&str, &str); 2] = [("retention.ms", "600000"), ("segment.ms", "120000")];
+const RETENTION: [(&str, &str); 2] = [(topic::RETENTION_MS.name, "600000"), (topic::SEGMENT_MS.name, "120000")];
 
 static SOURCES: [Source; 3] = [
     Source {
@@ -110,7 +111,7 @@ impl Workload {
         }
 
         if self.schema.is_some() {
-            new = new.config("ottla.value.payload.validation", "true");
+            new = new.config(topic::OTTLA_VALUE_PAYLOAD_VALIDATION.name, "true");
         }
         new
     }

@@ -9,6 +9,7 @@ use ottla_client::admin::{
     Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
+use ottla_common::config::topic;
 use ottla_common::health::Replication;
 use ottla_health::{Availability, Outage, Problem, Subject, rules};
 use schemars::JsonSchema;
@@ -378,7 +379,7 @@ pub(crate) async fn min_insync_replicas<'a>(
     admin: &Admin,
     topics: impl Iterator<Item = &'a str>,
 ) -> BTreeMap<String, Result<usize>> {
-    let names = ["min.insync.replicas".to_owned()];
+    let names = [topic::MIN_INSYNC_REPLICAS.name.to_owned()];
     let topics = BTreeSet::from_iter(topics).into_iter().map(|it| ConfigResource::Topic(it.to_owned()));
     let mut values = BTreeMap::new();
     for (resource, entries) in admin.describe_named_configs(Vec::from_iter(topics), &names).await {

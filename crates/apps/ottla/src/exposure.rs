@@ -3,10 +3,11 @@
 use std::net::SocketAddr;
 
 use ottla_access::SecurityProtocol;
+use ottla_common::config::broker;
 use ottla_server::config::{NodeConfig, host_with_port};
 use ottla_server::{Addresses, BoundListener};
 
-const MECHANISMS: &str = "sasl.enabled.mechanisms";
+const MECHANISMS: &str = broker::SASL_ENABLED_MECHANISMS.name;
 
 /// What a port lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +91,7 @@ impl Endpoint<'_> {
         let lists =
             |key: &str, item| properties.get(key).is_some_and(|list| list.split(',').any(|entry| entry.trim() == item));
         let authenticates =
-            self.protocol.uses_sasl() || (self.protocol.uses_tls() && lists("ssl.client.auth", "required"));
+            self.protocol.uses_sasl() || (self.protocol.uses_tls() && lists(broker::SSL_CLIENT_AUTH.name, "required"));
 
         match risk {
             Risk::NoAuthentication => !authenticates,

@@ -14,6 +14,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{anyhow, bail, ensure};
+use ottla_common::config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, SoleVoter, Sources, resolve, with_saved_overrides};
 use ottla_server::join::{Cluster, LogDirOwner, find_cluster, log_dir_owner, try_find_cluster};
 use ottla_server::peers::Connectors;
@@ -80,11 +81,11 @@ pub(crate) async fn complete_config(
                     implicit_controller::add(listener, node, &mut sources);
                 }
                 if let Some(saved) = saved {
-                    sources.put("controller.quorum.bootstrap.servers", saved.servers, FLAG);
+                    sources.put(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name, saved.servers, FLAG);
                 }
 
                 if !is_id_configured {
-                    sources.put("node.id", owner.node_id.to_string(), FLAG);
+                    sources.put(broker::NODE_ID.name, owner.node_id.to_string(), FLAG);
                 }
 
                 let mut node = defaults::apply(sources, node)?;
@@ -178,7 +179,7 @@ fn remove_provisional_id(log_dirs: &[String]) -> io::Result<()> {
 }
 
 pub(crate) fn has_configured_id(sources: &Sources) -> bool {
-    ["node.id", "broker.id"].iter().any(|key| sources.get(key).is_some())
+    [broker::NODE_ID.name, broker::BROKER_ID.name].iter().any(|key| sources.get(key).is_some())
 }
 
 fn is_own_address(host: &str, port: u16, node: &NodeConfig) -> bool {
@@ -237,9 +238,9 @@ fn apply_cluster_settings(
     );
 
     let controllers: Vec<String> = cluster.controllers.iter().map(ToString::to_string).collect();
-    sources.put("controller.quorum.bootstrap.servers", controllers.join(","), FLAG);
-    sources.put("ottla.cluster.id", id.as_str(), FLAG);
-    sources.put("node.id", node_id.to_string(), FLAG);
+    sources.put(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name, controllers.join(","), FLAG);
+    sources.put(broker::OTTLA_CLUSTER_ID.name, id.as_str(), FLAG);
+    sources.put(broker::NODE_ID.name, node_id.to_string(), FLAG);
     Ok(())
 }
 

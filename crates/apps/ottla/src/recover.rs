@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use anyhow::anyhow;
 use clap::Args;
 use ottla_cli::format_time;
+use ottla_common::config::broker;
 use ottla_engine::quorum_recovery::Plan;
 use ottla_operations::access::access_review;
 use ottla_operations::text::{abbreviate, plural};
@@ -61,8 +62,8 @@ impl RecoverArgs {
 
         // The controllers' addresses come from the metadata log. A node usually gets these settings from --join, and
         // without any it would not be configured to connect to a controller.
-        sources.take("controller.quorum.voters");
-        sources.put("controller.quorum.bootstrap.servers", "localhost:9093", Origin::Flag("ottla recover"));
+        sources.take(broker::CONTROLLER_QUORUM_VOTERS.name);
+        sources.put(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name, "localhost:9093", Origin::Flag("ottla recover"));
 
         let node = settings::resolve_for_tool(&sources).map_err(invalid)?;
         secure::add_existing(&node, self.secure_dir.as_deref(), &mut sources)?;

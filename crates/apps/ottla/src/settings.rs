@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::anyhow;
+use ottla_common::config::broker;
 use ottla_server::config::{
     Listener, NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
 };
@@ -53,9 +54,9 @@ fn configured(file: Option<&PathBuf>, settings: &[String]) -> Result<Sources, Ve
 
 fn with_data(mut sources: Sources, data: Option<&PathBuf>) -> Sources {
     if let Some(data) = data {
-        sources.put("log.dirs", data.display().to_string(), Origin::Flag("--data"));
-    } else if sources.get("log.dirs").is_none() && sources.get("log.dir").is_none() {
-        sources.put("log.dirs", DEFAULT_DATA, Origin::Flag("--data"));
+        sources.put(broker::LOG_DIRS.name, data.display().to_string(), Origin::Flag("--data"));
+    } else if sources.get(broker::LOG_DIRS.name).is_none() && sources.get(broker::LOG_DIR.name).is_none() {
+        sources.put(broker::LOG_DIRS.name, DEFAULT_DATA, Origin::Flag("--data"));
     }
     sources
 }
@@ -93,19 +94,20 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<Configure
 fn apply_flags(args: &StartArgs, mut sources: Sources) -> Result<(Sources, Settings), Vec<String>> {
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
-        sources.take("controller.quorum.voters");
+        sources.take(broker::CONTROLLER_QUORUM_VOTERS.name);
 
-        if sources.get("process.roles").is_none() {
+        if sources.get(broker::PROCESS_ROLES.name).is_none() {
             let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
-            sources.put("process.roles", roles, Origin::Flag("--join"));
+            sources.put(broker::PROCESS_ROLES.name, roles, Origin::Flag("--join"));
         }
 
         // A controller started with --join becomes a voter, unless it is meant to be a spare.
-        let is_controller = sources.get("process.roles").is_some_and(|roles| roles.value.contains("controller"));
-        if is_controller && sources.get("controller.quorum.auto.join.enable").is_none() {
-            sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
+        let is_controller =
+            sources.get(broker::PROCESS_ROLES.name).is_some_and(|roles| roles.value.contains("controller"));
+        if is_controller && sources.get(broker::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE.name).is_none() {
+            sources.put(broker::CONTROLLER_QUORUM_AUTO_JOIN_ENABLE.name, "true", Origin::Flag("--join"));
         }
-        sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
+        sources.put(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name, args.join.join(","), Origin::Flag("--join"));
     }
 
     // A node that joins a cluster holds replicas of records that the cluster may have to keep.
@@ -114,7 +116,7 @@ fn apply_flags(args: &StartArgs, mut sources: Sources) -> Result<(Sources, Setti
     }
 
     if args.no_registry {
-        sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
+        sources.put(broker::OTTLA_REGISTRY_ENABLE.name, "false", Origin::Flag("--no-registry"));
     }
     sources.image_defaults();
 
@@ -145,7 +147,7 @@ fn apply_flags(args: &StartArgs, mut sources: Sources) -> Result<(Sources, Setti
 }
 
 fn check_controller_port(args: &StartArgs, sources: &Sources) -> Result<(), Vec<String>> {
-    match sources.get("process.roles") {
+    match sources.get(broker::PROCESS_ROLES.name) {
         Some(roles) if args.controller_port.is_some() && !roles.value.contains("controller") => Err(vec![format!(
             "{}: process.roles does not include controller; add it, or leave out --controller-port",
             roles.origin
@@ -156,7 +158,7 @@ fn check_controller_port(args: &StartArgs, sources: &Sources) -> Result<(), Vec<
 
 /// Sets the id that a node has got from `--join`, if it now starts with `controller.quorum.voters` instead.
 fn keep_joined_id(sources: &mut Sources) -> Result<(), Vec<String>> {
-    if sources.get("controller.quorum.voters").is_none() || join::has_configured_id(sources) {
+    if sources.get(broker::CONTROLLER_QUORUM_VOTERS.name).is_none() || join::has_configured_id(sources) {
         return Ok(());
     }
 
@@ -166,7 +168,7 @@ fn keep_joined_id(sources: &mut Sources) -> Result<(), Vec<String>> {
     if join::marker::is_set(&node).map_err(describe)?
         && let Some(owner) = log_dir_owner(&node).map_err(|error| describe(error.into()))?
     {
-        sources.put("node.id", owner.node_id.to_string(), Origin::Flag("meta.properties"));
+        sources.put(broker::NODE_ID.name, owner.node_id.to_string(), Origin::Flag("meta.properties"));
     }
     Ok(())
 }
@@ -175,10 +177,11 @@ fn keep_joined_id(sources: &mut Sources) -> Result<(), Vec<String>> {
 /// of its own. Broker 1 may start, so that files with a single broker keep working: no cluster has that id twice.
 fn check_zookeeper(sources: &Sources) -> Result<(), Vec<String>> {
     let value = |key| sources.get(key).map(|it| it.value.trim()).filter(|value| !value.is_empty());
-    let has_quorum =
-        value("controller.quorum.voters").or_else(|| value("controller.quorum.bootstrap.servers")).is_some();
+    let has_quorum = value(broker::CONTROLLER_QUORUM_VOTERS.name)
+        .or_else(|| value(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name))
+        .is_some();
 
-    let id = value("node.id").or_else(|| value("broker.id"));
+    let id = value(broker::NODE_ID.name).or_else(|| value(broker::BROKER_ID.name));
     match sources.get("zookeeper.connect").filter(|it| !it.value.is_empty() && !has_quorum && id != Some("1")) {
         None => Ok(()),
         Some(zookeeper) => Err(vec![format!(
@@ -214,8 +217,8 @@ fn read_environment(sources: &mut Sources) {
 /// Removes the quorum settings, which are not valid until the `--controller-port` listener has been added.
 fn without_quorum(sources: &Sources) -> Sources {
     let mut node_sources = sources.clone();
-    node_sources.take("controller.quorum.voters");
-    node_sources.take("controller.quorum.bootstrap.servers");
+    node_sources.take(broker::CONTROLLER_QUORUM_VOTERS.name);
+    node_sources.take(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name);
     node_sources
 }
 
@@ -252,24 +255,24 @@ fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Source
 
     let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
     if args.port.is_some() && !advertised.is_empty() {
-        sources.put("advertised.listeners", advertised.join(","), Origin::Flag("--port"));
+        sources.put(broker::ADVERTISED_LISTENERS.name, advertised.join(","), Origin::Flag("--port"));
     }
 
     if args.listen.is_some() || args.port.is_some() || args.controller_port.is_some() {
         let listeners: Vec<String> = listeners.iter().map(ToString::to_string).collect();
-        sources.put("listeners", listeners.join(","), Origin::Flag("--listen, --port or --controller-port"));
+        sources.put(broker::LISTENERS.name, listeners.join(","), Origin::Flag("--listen, --port or --controller-port"));
     }
 
     if let Some((host, port)) = &node.registry.listener
         && (args.registry_port.is_some() || node.registry.is_listener_explicit)
     {
         let listener = host_with_port(args.listen.as_ref().unwrap_or(host), args.registry_port.unwrap_or(*port));
-        sources.put("ottla.registry.listener", listener, Origin::Flag("--listen or --registry-port"));
+        sources.put(broker::OTTLA_REGISTRY_LISTENER.name, listener, Origin::Flag("--listen or --registry-port"));
     }
 
     let configured = node.http_listener.or_else(|| Some(("localhost".to_owned(), args.http_port?)));
     if let Some((host, port)) = configured {
         let listener = host_with_port(args.listen.as_ref().unwrap_or(&host), args.http_port.unwrap_or(port));
-        sources.put("ottla.http.listener", listener, Origin::Flag("--listen or --http-port"));
+        sources.put(broker::OTTLA_HTTP_LISTENER.name, listener, Origin::Flag("--listen or --http-port"));
     }
 }

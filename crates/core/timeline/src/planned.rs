@@ -6,8 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
+use ottla_common::config::broker;
 use ottla_common::extension::access::ACCESS_HOLD;
 use ottla_common::extension::event::{Id, Record, names};
+
+const BACKUP_REQUEST: &str = broker::OTTLA_BACKUP_REQUEST.name;
+const PURGE_REQUEST: &str = broker::OTTLA_BACKUP_PURGE_REQUEST.name;
+const CORDONED_LOG_DIRS: &str = broker::CORDONED_LOG_DIRS.name;
 
 /// The requests for the mechanisms of one password follow each other within this time.
 const PASSWORD_MS: i64 = 10_000;
@@ -40,11 +45,11 @@ impl Work {
                 (!began.is_empty() || !ended.is_empty()).then_some(Self::Maintenance { began, ended })
             }
             (Id::Cluster, DECOMMISSIONING_BROKERS, _) => Self::of_removal(record),
-            (Id::Cluster, "ottla.backup.request", Some(_)) => Some(Self::Backup),
-            (Id::Cluster, "ottla.backup.purge.request", Some(_)) => Some(Self::Purge),
+            (Id::Cluster, BACKUP_REQUEST, Some(_)) => Some(Self::Backup),
+            (Id::Cluster, PURGE_REQUEST, Some(_)) => Some(Self::Purge),
             (Id::Cluster, ACCESS_HOLD, None) => Some(Self::AccessConfirmed),
-            (Id::Broker(node), "cordoned.log.dirs", Some("*")) => Some(Self::Cordon(*node)),
-            (Id::Broker(node), "cordoned.log.dirs", None | Some("")) => Some(Self::Uncordon(*node)),
+            (Id::Broker(node), CORDONED_LOG_DIRS, Some("*")) => Some(Self::Cordon(*node)),
+            (Id::Broker(node), CORDONED_LOG_DIRS, None | Some("")) => Some(Self::Uncordon(*node)),
             _ => None,
         }
     }

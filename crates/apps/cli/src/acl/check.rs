@@ -11,6 +11,7 @@ use ottla_access::acl::{
 };
 use ottla_client::ErrorCode;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_common::config::broker;
 use ottla_operations::access::{confirm_access_command, is_access_on_hold};
 use ottla_operations::acls::{command, parse_principal, spelling};
 use ottla_operations::shell::Command;
@@ -22,8 +23,8 @@ use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
 
-const SUPER_USERS: &str = "super.users";
-const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+const SUPER_USERS: &str = broker::SUPER_USERS.name;
+const ALLOW_EVERYONE: &str = broker::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name;
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use ottla_client::admin::LogDir;
 use ottla_client::{Admin, TopicPartition};
+use ottla_common::config::broker;
 use ottla_operations::changes::{Cordon, DirMoves};
 use ottla_operations::log_dirs::{self, DirMove};
 use ottla_operations::plan::Approved;
@@ -87,7 +88,7 @@ pub(super) async fn empty(EmptyArgs { broker, path, options }: EmptyArgs, cx: &C
     }
 
     cx.note(format!("{path} has no partitions, and stays cordoned. It may still hold the metadata log."));
-    cx.note_undo(&Command::new("config unset").option("--broker", broker).arg("cordoned.log.dirs"));
+    cx.note_undo(&Command::new("config unset").option("--broker", broker).arg(broker::CORDONED_LOG_DIRS.name));
     Ok(())
 }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use ottla_client::transport::Connector;
 use ottla_client::{Address, Admin, AdminBuilder, ConnectionError, ConnectionFailure, ErrorCode, Target};
+use ottla_common::config::broker;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::{DescribeConfigsRequest, MetadataRequest, MetadataResponse};
 use serde::Serialize;
@@ -152,7 +153,7 @@ impl Reached {
         let resource = DescribeConfigsResource {
             resource_type: BROKER_RESOURCE,
             resource_name: expected.to_string(),
-            configuration_keys: Some(vec!["node.id".to_owned()]),
+            configuration_keys: Some(vec![broker::NODE_ID.name.to_owned()]),
             ..Default::default()
         };
 

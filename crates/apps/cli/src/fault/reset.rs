@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, ConfigSource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
+use ottla_common::config::topic;
 use ottla_operations::contents::Contents;
 use ottla_operations::topics::is_reserved;
 use ottla_protocol::ids::TopicId;
@@ -21,7 +22,7 @@ use crate::own_cluster::OwnCluster;
 const TRANSACTION_GRACE: Duration = Duration::from_secs(2);
 /// How long the deletion of one topic's records may take.
 const DELETE_TIMEOUT: Duration = Duration::from_secs(10);
-const CLEANUP_POLICY: &str = "cleanup.policy";
+const CLEANUP_POLICY: &str = topic::CLEANUP_POLICY.name;
 
 /// Receives a topic, a partition index and its new log start offset, before the records are deleted.
 type SkipTo<'a> = &'a dyn Fn(TopicId, i32, i64);

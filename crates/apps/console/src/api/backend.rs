@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use ottla_access::Principal;
 use ottla_client::{AdminBuilder, ConsumerBuilder, ProducerBuilder};
+use ottla_common::config::broker;
 use ottla_engine::config::NodeConfig;
 use ottla_operations::access::AdminFiles;
 use ottla_operations::connect::Worker;
@@ -93,13 +94,13 @@ impl Settings {
     pub(crate) fn of_node(config: &NodeConfig, login_flags: LoginFlags) -> Self {
         let get = |key: &str| config.properties.get(key).map(|value| value.trim()).filter(|value| !value.is_empty());
         let invalid = |why| format!("ottla.console.connect.url is invalid: {why}");
-        let connect = get("ottla.console.connect.url").map(|url| url.parse().map_err(invalid));
+        let connect = get(broker::OTTLA_CONSOLE_CONNECT_URL.name).map(|url| url.parse().map_err(invalid));
         if let Some(Err(message)) = &connect {
             tracing::error!("{message}");
         }
 
         // Parsing cannot fail, because the node has already validated the value.
-        let access = get("ottla.console.anonymous.access").and_then(|value| value.parse().ok());
+        let access = get(broker::OTTLA_CONSOLE_ANONYMOUS_ACCESS.name).and_then(|value| value.parse().ok());
         Self { anonymous_access: access.unwrap_or(AnonymousAccess::Local), connect, login_flags }
     }
 }

@@ -9,6 +9,7 @@ use ottla_client::access::acl::{Acl, Acls, Action, Authorizer, CLUSTER_NAME, Ope
 use ottla_client::admin::{BrokerDescription, ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, Result};
 use ottla_client_core::Target;
+use ottla_common::config::broker;
 use ottla_common::extension::access::CallerIdentity;
 use ottla_common::extension::report::{CallerRequest, Report as _};
 use ottla_protocol::messages::DescribeClusterRequest;
@@ -180,9 +181,9 @@ impl Caller {
             Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return caller,
             listed => listed.ok().map(Acls::from_iter),
         };
-        caller.has_hidden_super_users = may_be_set(configs.as_deref(), "super.users");
+        caller.has_hidden_super_users = may_be_set(configs.as_deref(), broker::SUPER_USERS.name);
 
-        let allows_if_no_acl_found = may_be_set(configs.as_deref(), "allow.everyone.if.no.acl.found");
+        let allows_if_no_acl_found = may_be_set(configs.as_deref(), broker::ALLOW_EVERYONE_IF_NO_ACL_FOUND.name);
         caller.authorizer = Some(Authorizer { allows_if_no_acl_found, ..Authorizer::default() });
         if allows_if_no_acl_found && caller.is_denied_without_acl(admin).await {
             caller.authorizer = Some(Authorizer::default());

@@ -7,6 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ottla_client::access::Principal;
 use ottla_client::admin::{BrokerDescription, ConfigEntry};
 use ottla_client::{Address, Admin, Connector};
+use ottla_common::config::broker;
 use ottla_sasl::client::Login;
 use ottla_tls::{MappingRules, subject_name};
 use serde_json::Value;
@@ -42,7 +43,7 @@ async fn token_subject(connector: &Connector, configs: &[ConfigEntry]) -> Option
     let payload = URL_SAFE_NO_PAD.decode(header.split('.').nth(1)?).ok()?;
     let claims: Value = serde_json::from_slice(&payload).ok()?;
 
-    let claim = value_of(configs, "sasl.oauthbearer.sub.claim.name").unwrap_or("sub");
+    let claim = value_of(configs, broker::SASL_OAUTHBEARER_SUB_CLAIM_NAME.name).unwrap_or("sub");
     Some(claims[claim].as_str()?.to_owned())
 }
 
@@ -50,6 +51,6 @@ fn certificate_subject(connector: &Connector, configs: &[ConfigEntry]) -> Option
     let identity = connector.tls()?.config().client_auth_cert_resolver.resolve(&[], &[])?;
     let subject = subject_name(identity.cert.first()?).ok()?;
 
-    let rules = value_of(configs, "ssl.principal.mapping.rules").unwrap_or("DEFAULT");
+    let rules = value_of(configs, broker::SSL_PRINCIPAL_MAPPING_RULES.name).unwrap_or("DEFAULT");
     Some(MappingRules::parse(rules).and_then(|rules| rules.apply(&subject)).unwrap_or(subject))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigResource, Election, Results};
 use ottla_client::{Admin, Error, NodeId, Result, TopicPartition};
+use ottla_common::config::broker;
 
 use crate::elections::{self, LeaderChange};
 use crate::failure;
@@ -11,7 +12,7 @@ use crate::log_dirs::{self, DirMove};
 use crate::plan::{Approved, ChangePlan, Facts};
 use crate::reassign::{Move, throttle};
 
-const DIR_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+const DIR_THROTTLE: &str = broker::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND.name;
 
 /// Elects the leaders of these partitions, and no others.
 #[derive(Debug)]

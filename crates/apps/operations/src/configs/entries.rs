@@ -2,6 +2,7 @@
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
+use ottla_common::config::broker;
 
 use crate::failure::{Failure, Rejection};
 use crate::suggestion::with_suggestion;
@@ -47,9 +48,9 @@ pub async fn read_entries(
 
 /// The broker configs that Apache Kafka and Ottla describe only while they are set.
 const THROTTLES: [&str; 3] = [
-    "follower.replication.throttled.rate",
-    "leader.replication.throttled.rate",
-    "replica.alter.log.dirs.io.max.bytes.per.second",
+    broker::FOLLOWER_REPLICATION_THROTTLED_RATE.name,
+    broker::LEADER_REPLICATION_THROTTLED_RATE.name,
+    broker::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND.name,
 ];
 
 const fn unset_throttle(name: String) -> ConfigEntry {

@@ -6,7 +6,7 @@ mod layers;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, Result};
-use ottla_common::config::Owner;
+use ottla_common::config::{Owner, topic};
 
 pub use self::change::ConfigChange;
 pub(crate) use self::change::parse_limit;
@@ -15,7 +15,7 @@ pub use self::layers::{inherited_value, related_names, scope};
 use crate::units::{parse_bytes, parse_duration};
 
 /// The topic config that turns tiered storage on.
-pub(crate) const TIERING: &str = "remote.storage.enable";
+pub(crate) const TIERING: &str = topic::REMOTE_STORAGE_ENABLE.name;
 
 /// Returns the configs that are set for a resource itself, and that have this owner.
 pub fn overrides<'a>(
@@ -35,7 +35,7 @@ pub fn overrides<'a>(
 /// Fails if no broker responds in time.
 pub async fn required_cluster_config(admin: &Admin) -> Result<Option<&'static str>> {
     let features = admin.describe_features().await?;
-    Ok(features.contains_key("eligible.leader.replicas.version").then_some("min.insync.replicas"))
+    Ok(features.contains_key("eligible.leader.replicas.version").then_some(topic::MIN_INSYNC_REPLICAS.name))
 }
 
 /// Converts a value with a unit, such as `7d`, if `key` names a time or a size. Any other value is left unchanged, for

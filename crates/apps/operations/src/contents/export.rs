@@ -4,7 +4,7 @@ use ottla_client::access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Target};
 use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::config::Owner;
+use ottla_common::config::{Owner, broker};
 use ottla_common::health::SAFE_REPLICAS;
 use ottla_protocol::messages::ListConfigResourcesRequest;
 use ottla_text::escape::printable_json;
@@ -204,7 +204,7 @@ fn belongs_to_platform(topic: &TopicDescription) -> bool {
 
 /// Returns whether the topics without a chosen replication factor grow to [`SAFE_REPLICAS`] (ADR 0045).
 fn grows_topics(properties: &NodeProperties) -> bool {
-    properties.is_enabled(AUTO_REPLICATION) && properties.is_unset("default.replication.factor")
+    properties.is_enabled(AUTO_REPLICATION) && properties.is_unset(broker::DEFAULT_REPLICATION_FACTOR.name)
 }
 
 async fn groups(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Group>> {

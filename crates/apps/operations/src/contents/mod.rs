@@ -29,6 +29,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ottla_client::{Admin, Builder, ProducerConfig};
+use ottla_common::config::topic;
 use ottla_protocol::ids::TopicId;
 
 pub use self::access::Passwords;
@@ -85,14 +86,14 @@ impl Contents {
             let invalid = || format!("\"{entry}\" is not NAME[:PARTITIONS[:REPLICAS[:CLEANUP_POLICY]]]");
 
             // The comma in `compact,delete` does not start another topic.
-            let policy = topics.last_mut().and_then(|topic| topic.value.configs.get_mut("cleanup.policy"));
+            let policy = topics.last_mut().and_then(|topic| topic.value.configs.get_mut(topic::CLEANUP_POLICY.name));
             if let (Some(policy), "compact" | "delete") = (policy, entry) {
                 policy.value.0.extend([",", entry]);
                 continue;
             }
 
             let mut fields = entry.splitn(4, ':');
-            let policy = |policy: &str| ("cleanup.policy".to_owned(), ConfigValue(policy.to_owned()).into());
+            let policy = |policy: &str| (topic::CLEANUP_POLICY.name.to_owned(), ConfigValue(policy.to_owned()).into());
             topics.push(Located::from(Topic {
                 name: fields.next().unwrap_or_default().to_owned(),
                 partitions: fields.next().map(str::parse).transpose().map_err(|_| invalid())?,

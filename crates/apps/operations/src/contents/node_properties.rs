@@ -11,21 +11,21 @@ use crate::configs::{inherited_value, related_names};
 
 /// The starts of the properties that only say where a node runs. No other cluster could use them.
 const LOCATIONS: [&str; 15] = [
-    "advertised.listeners",
-    "broker.id",
-    "broker.rack",
-    "controller.listener.names",
+    broker::ADVERTISED_LISTENERS.name,
+    broker::BROKER_ID.name,
+    broker::BROKER_RACK.name,
+    broker::CONTROLLER_LISTENER_NAMES.name,
     "controller.quorum.",
-    "inter.broker.listener.name",
-    "listener.security.protocol.map",
-    "listeners",
-    "log.dir",
-    "metadata.log.dir",
-    "node.id",
-    "ottla.cluster.id",
-    "ottla.http.listener",
-    "ottla.registry.listener",
-    "process.roles",
+    broker::INTER_BROKER_LISTENER_NAME.name,
+    broker::LISTENER_SECURITY_PROTOCOL_MAP.name,
+    broker::LISTENERS.name,
+    broker::LOG_DIR.name,
+    broker::METADATA_LOG_DIR.name,
+    broker::NODE_ID.name,
+    broker::OTTLA_CLUSTER_ID.name,
+    broker::OTTLA_HTTP_LISTENER.name,
+    broker::OTTLA_REGISTRY_LISTENER.name,
+    broker::PROCESS_ROLES.name,
 ];
 
 /// The configs of each broker.

@@ -7,6 +7,7 @@ use ottla_client::admin::{ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{
     Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
 };
+use ottla_common::config::topic;
 use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use ottla_text::shell::Command;
 use serde_json::value::RawValue;
@@ -86,10 +87,13 @@ pub(super) fn check(record: &JsonRecord, configs: &[(String, String)], producer:
 
     let is_uncompressed = producer.compression == Compression::None;
     for (name, value) in configs {
-        if name == "cleanup.policy" && value.contains("compact") && record.key.is_none() {
+        if name == topic::CLEANUP_POLICY.name && value.contains("compact") && record.key.is_none() {
             return Err(Error::invalid("a record of a compacted topic needs a key"));
         }
-        if name == "max.message.bytes" && is_uncompressed && value.parse().is_ok_and(|max: usize| size_bytes > max) {
+        if name == topic::MAX_MESSAGE_BYTES.name
+            && is_uncompressed
+            && value.parse().is_ok_and(|max: usize| size_bytes > max)
+        {
             return Err(Error::invalid("it is larger than max.message.bytes"));
         }
     }

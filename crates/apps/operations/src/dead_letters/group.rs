@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_client::admin::{ConfigResource, ConfigSource, GroupType};
 use ottla_client::{Admin, ConsumerRecord, TopicPartition};
+use ottla_common::config::group;
 
 use super::headers::{Consumer, ErrorContext, text};
 use super::letter::{DeadLetter, Writer};
@@ -12,7 +13,7 @@ use crate::failure::{Error, Failure, Rejection};
 use crate::groups;
 use crate::text::abbreviate;
 
-const TOPIC_CONFIG: &str = "errors.deadletterqueue.topic.name";
+const TOPIC_CONFIG: &str = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name;
 /// What Spring appends to the name of a topic by default. Its older versions append the second.
 const SPRING_SUFFIXES: [&str; 2] = ["-dlt", ".DLT"];
 

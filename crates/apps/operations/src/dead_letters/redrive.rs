@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
+use ottla_common::config::broker;
 use ottla_common::config::topic::hold::HOLD_GROUPS;
 use ottla_common::extension::share::progress_group;
 
@@ -244,7 +245,7 @@ async fn offsets_retention_minutes(admin: &Admin) -> i64 {
     let read = async {
         let broker = ConfigResource::Broker(admin.brokers().await.ok()?.first()?.id);
         let (_, entries) = admin.limited_to(DETAIL_TIMEOUT).describe_configs([broker]).await.pop_first()?;
-        entries.ok()?.into_iter().find(|it| it.name == "offsets.retention.minutes")?.value?.parse().ok()
+        entries.ok()?.into_iter().find(|it| it.name == broker::OFFSETS_RETENTION_MINUTES.name)?.value?.parse().ok()
     };
     read.await.unwrap_or(DEFAULT_OFFSETS_RETENTION_MINUTES)
 }

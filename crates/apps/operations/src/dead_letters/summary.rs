@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::Admin;
 use ottla_client::admin::ConfigResource;
+use ottla_common::config::topic;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -62,7 +63,8 @@ impl DeadLetters {
         let configs =
             admin.limited_to(DETAIL_TIMEOUT).describe_configs(topics.into_iter().map(ConfigResource::Topic)).await;
         for (topic, entries) in configs {
-            let policy = entries.map(|entries| entries.into_iter().find(|it| it.name == "cleanup.policy")?.value);
+            let policy =
+                entries.map(|entries| entries.into_iter().find(|it| it.name == topic::CLEANUP_POLICY.name)?.value);
             match policy {
                 Ok(Some(policy)) if policy.contains("compact") => summary
                     .push(format!("The {topic} is compacted, so each record replaces any newer record with its key.")),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
+use ottla_common::config::topic;
 use ottla_common::config::topic::hold::HOLD_GROUPS;
 
 use crate::configs::{ConfigChange, parse_limit};
@@ -13,7 +14,8 @@ use crate::seek::Trim;
 use crate::text::abbreviate;
 
 /// The topic configs that decide what is deleted. The first three inherit broker configs whose names start with `log.`.
-pub(crate) const CLEANUP_CONFIGS: [&str; 4] = ["cleanup.policy", "retention.ms", "retention.bytes", HOLD_GROUPS];
+pub(crate) const CLEANUP_CONFIGS: [&str; 4] =
+    [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name, HOLD_GROUPS];
 
 /// The size of each partition in bytes.
 pub(super) type Sizes = BTreeMap<TopicPartition, u64>;

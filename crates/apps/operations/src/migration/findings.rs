@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::path::Path;
 
 use ottla_client::admin::{ConfigEntry, ConfigSource};
+use ottla_common::config::{broker, topic};
 use ottla_health::{Kind, Subject};
 use serde::Serialize;
 
@@ -140,13 +141,13 @@ impl Findings {
 
     fn check_topic(&mut self, Topic { name, replicas, configs }: &Topic, support: &dyn NodeSupport) {
         let mut add = |check, severity, problem: &str| self.add(check, (severity, problem.into()), name);
-        if value(configs, "remote.storage.enable") == Some("true") {
+        if value(configs, topic::REMOTE_STORAGE_ENABLE.name) == Some("true") {
             let problem = "tiered, which Ottla supports only with the object layout of Aiven's plugin, without its \
                            encryption. Check a broker's file with --server-config";
             add("topics", Severity::Difference, problem);
         }
 
-        let min_isr = value(configs, "min.insync.replicas").and_then(|it| it.parse().ok()).unwrap_or(1);
+        let min_isr = value(configs, topic::MIN_INSYNC_REPLICAS.name).and_then(|it| it.parse().ok()).unwrap_or(1);
         if *replicas == 1 {
             add(
                 "availability",
@@ -174,12 +175,12 @@ impl Findings {
 /// Returns the SASL listeners that have GSSAPI among their mechanisms, which is Kafka's default.
 fn kerberos_listeners(configs: &[ConfigEntry]) -> impl Iterator<Item = &str> {
     let list = |name: &str| value(configs, name).unwrap_or_default().split(',').map(str::trim);
-    let names = list("listeners").filter_map(|it| Some(it.split_once("://")?.0));
+    let names = list(broker::LISTENERS.name).filter_map(|it| Some(it.split_once("://")?.0));
     names.filter(move |name| {
-        let mut protocols = list("listener.security.protocol.map").filter_map(|it| it.split_once(':'));
+        let mut protocols = list(broker::LISTENER_SECURITY_PROTOCOL_MAP.name).filter_map(|it| it.split_once(':'));
         let is_sasl = protocols.any(|(it, protocol)| it.eq_ignore_ascii_case(name) && protocol.starts_with("SASL"));
         let own = format!("listener.name.{}.sasl.enabled.mechanisms", name.to_lowercase());
-        let property = if value(configs, &own).is_some() { &own } else { "sasl.enabled.mechanisms" };
+        let property = if value(configs, &own).is_some() { &own } else { broker::SASL_ENABLED_MECHANISMS.name };
         is_sasl && list(property).any(|mechanism| mechanism == "GSSAPI")
     })
 }

@@ -1,6 +1,7 @@
 //! The controller listener that a node opens without being asked, so that a cluster grows without settings (ADR 0045).
 
 use ottla_access::SecurityProtocol;
+use ottla_common::config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, advertised, controller_listener};
 
 use crate::start_args::StartArgs;
@@ -10,8 +11,11 @@ const ORIGIN: Origin = Origin::Flag("the default of --controller-port");
 /// machine.
 const PORT_DISTANCE: u16 = 1001;
 /// An operator who sets one of these has designed the quorum.
-const QUORUM_PROPERTIES: [&str; 3] =
-    ["process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+const QUORUM_PROPERTIES: [&str; 3] = [
+    broker::PROCESS_ROLES.name,
+    broker::CONTROLLER_QUORUM_VOTERS.name,
+    broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name,
+];
 
 /// Returns whether the operator has left the node's role open. `sources` has nothing from `--join` yet.
 pub(crate) fn is_role_open(args: &StartArgs, sources: &Sources) -> bool {
@@ -26,7 +30,7 @@ pub(crate) fn listener(args: &StartArgs, sources: &Sources, node: &NodeConfig) -
     let [clients] = node.listeners.as_slice() else { return None };
     let is_open = clients.protocol == SecurityProtocol::Plaintext
         && node.security.authorizer.is_none()
-        && sources.get("listener.security.protocol.map").is_none();
+        && sources.get(broker::LISTENER_SECURITY_PROTOCOL_MAP.name).is_none();
     if !is_open && !args.secure.is_enabled {
         return None;
     }
@@ -45,13 +49,13 @@ pub(crate) fn listener(args: &StartArgs, sources: &Sources, node: &NodeConfig) -
 pub(crate) fn add(listener: Listener, node: &NodeConfig, sources: &mut Sources) {
     let listeners = [node.listeners.as_slice(), &[listener]].concat();
     let bound: Vec<String> = listeners.iter().map(ToString::to_string).collect();
-    sources.put("listeners", bound.join(","), ORIGIN);
+    sources.put(broker::LISTENERS.name, bound.join(","), ORIGIN);
 
     let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
     if !advertised.is_empty() {
-        sources.put("advertised.listeners", advertised.join(","), ORIGIN);
+        sources.put(broker::ADVERTISED_LISTENERS.name, advertised.join(","), ORIGIN);
     }
 
-    sources.put("process.roles", "broker,controller", ORIGIN);
+    sources.put(broker::PROCESS_ROLES.name, "broker,controller", ORIGIN);
     sources.mark_implicit_controller();
 }

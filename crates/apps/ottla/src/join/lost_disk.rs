@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
+use ottla_common::config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, host_with_port};
 use ottla_server::join::Claim;
 use tokio::io::AsyncReadExt as _;
@@ -40,9 +41,9 @@ pub(crate) fn rejoin(mut sources: Sources, node: &NodeConfig, claim: &Claim) -> 
     );
     remove_provisional_id(&super::all_log_dirs(node)).context("cannot remove the unused cluster id")?;
 
-    sources.take("controller.quorum.voters");
-    sources.put("controller.quorum.bootstrap.servers", claim.leader.to_string(), ORIGIN);
-    sources.put("ottla.cluster.id", claim.cluster_id.as_str(), ORIGIN);
+    sources.take(broker::CONTROLLER_QUORUM_VOTERS.name);
+    sources.put(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name, claim.leader.to_string(), ORIGIN);
+    sources.put(broker::OTTLA_CLUSTER_ID.name, claim.cluster_id.as_str(), ORIGIN);
     let mut node = defaults::apply(sources, node)?;
     marker::set(&node)?;
     super::resume_membership(&mut node);

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use ottla_access::SecurityProtocol;
+use ottla_common::config::broker;
 use ottla_operations::access::AdminFiles;
 use ottla_server::config::{NodeConfig, Origin, Properties, STANDARD_AUTHORIZER, Sources};
 
@@ -19,18 +20,18 @@ const EXTERNAL: &str = "EXTERNAL";
 const LISTENER_NAMES: [&str; 3] = ["SASL_SSL", "CONTROLLER", EXTERNAL];
 const LISTENER_PREFIXES: [&str; 2] = ["listener.name.sasl_ssl.", "listener.name.controller."];
 const MECHANISMS: &str = "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN";
-const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
+const BOOTSTRAP_CREDENTIALS: &str = broker::OTTLA_SASL_SCRAM_BOOTSTRAP_CREDENTIALS.name;
 
 /// The operator may also set these properties explicitly, but only to the same values.
 const FIXED: [(&str, &str); 8] = [
-    ("listener.security.protocol.map", "SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL"),
-    ("inter.broker.listener.name", "SASL_SSL"),
-    ("controller.listener.names", "CONTROLLER"),
-    ("sasl.enabled.mechanisms", MECHANISMS),
+    (broker::LISTENER_SECURITY_PROTOCOL_MAP.name, "SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL"),
+    (broker::INTER_BROKER_LISTENER_NAME.name, "SASL_SSL"),
+    (broker::CONTROLLER_LISTENER_NAMES.name, "CONTROLLER"),
+    (broker::SASL_ENABLED_MECHANISMS.name, MECHANISMS),
     ("listener.name.controller.sasl.enabled.mechanisms", "PLAIN"),
-    ("sasl.mechanism.inter.broker.protocol", "PLAIN"),
-    ("sasl.mechanism.controller.protocol", "PLAIN"),
-    ("authorizer.class.name", STANDARD_AUTHORIZER),
+    (broker::SASL_MECHANISM_INTER_BROKER_PROTOCOL.name, "PLAIN"),
+    (broker::SASL_MECHANISM_CONTROLLER_PROTOCOL.name, "PLAIN"),
+    (broker::AUTHORIZER_CLASS_NAME.name, STANDARD_AUTHORIZER),
 ];
 
 /// Adds the properties that do not depend on the credentials.
@@ -50,27 +51,30 @@ pub(crate) fn enable(sources: &mut Sources) -> Result<(), Vec<String>> {
         sources.put(key, value, FLAG);
     }
 
-    if sources.get("listeners").is_some_and(|it| it.value.to_uppercase().contains(&format!("{EXTERNAL}://"))) {
+    let listeners = sources.get(broker::LISTENERS.name);
+    if listeners.is_some_and(|it| it.value.to_uppercase().contains(&format!("{EXTERNAL}://"))) {
         let (key, protocols) = FIXED[0];
         sources.put(key, format!("{protocols},{EXTERNAL}:SASL_SSL"), FLAG);
     }
 
     // Naming an identity provider adds its tokens to the ways of logging in. The controller listener has its own list.
-    if sources.get("sasl.oauthbearer.jwks.endpoint.url").is_some_and(|url| !url.value.is_empty()) {
-        sources.put("sasl.enabled.mechanisms", format!("{MECHANISMS},OAUTHBEARER"), FLAG);
+    if sources.get(broker::SASL_OAUTHBEARER_JWKS_ENDPOINT_URL.name).is_some_and(|url| !url.value.is_empty()) {
+        sources.put(broker::SASL_ENABLED_MECHANISMS.name, format!("{MECHANISMS},OAUTHBEARER"), FLAG);
     }
 
-    let is_broker = sources.get("process.roles").is_none_or(|roles| roles.value.contains("broker"));
-    if is_broker && sources.get("listeners").is_none() {
+    let is_broker = sources.get(broker::PROCESS_ROLES.name).is_none_or(|roles| roles.value.contains("broker"));
+    if is_broker && sources.get(broker::LISTENERS.name).is_none() {
         // The same addresses as without --secure.
-        let host = if sources.get("advertised.listeners").is_some() { "" } else { "localhost" };
-        sources.put("listeners", format!("SASL_SSL://{host}:9092"), FLAG);
+        let host = if sources.get(broker::ADVERTISED_LISTENERS.name).is_some() { "" } else { "localhost" };
+        sources.put(broker::LISTENERS.name, format!("SASL_SSL://{host}:9092"), FLAG);
     }
 
     let own = format!("User:{NODE_USER};User:{ADMIN_USER}");
-    match sources.take("super.users").filter(|configured| !configured.value.is_empty()) {
-        Some(configured) => sources.put("super.users", format!("{own};{}", configured.value), configured.origin),
-        None => sources.put("super.users", own, FLAG),
+    match sources.take(broker::SUPER_USERS.name).filter(|configured| !configured.value.is_empty()) {
+        Some(configured) => {
+            sources.put(broker::SUPER_USERS.name, format!("{own};{}", configured.value), configured.origin)
+        }
+        None => sources.put(broker::SUPER_USERS.name, own, FLAG),
     };
 
     Ok(())
@@ -145,7 +149,7 @@ pub(super) fn node_client(dir: &Path, bundle: &Bundle, bootstrap: &str) -> Vec<(
         ("bootstrap.servers", bootstrap.to_owned()),
         ("security.protocol", "SASL_SSL".to_owned()),
         ("sasl.mechanism", "PLAIN".to_owned()),
-        ("sasl.jaas.config", own_login(bundle) + ";"),
+        (broker::SASL_JAAS_CONFIG.name, own_login(bundle) + ";"),
     ];
     login.into_iter().chain(trust_store(dir)).map(|(key, value)| (key.to_owned(), value)).collect()
 }
@@ -158,11 +162,17 @@ fn own_login(bundle: &Bundle) -> String {
 }
 
 pub(super) fn key_store(dir: &Path) -> [(&'static str, String); 2] {
-    [("ssl.keystore.type", "PEM".to_owned()), ("ssl.keystore.location", dir.join(KEY_STORE).display().to_string())]
+    [
+        (broker::SSL_KEYSTORE_TYPE.name, "PEM".to_owned()),
+        (broker::SSL_KEYSTORE_LOCATION.name, dir.join(KEY_STORE).display().to_string()),
+    ]
 }
 
 pub(super) fn trust_store(dir: &Path) -> [(&'static str, String); 2] {
-    [("ssl.truststore.type", "PEM".to_owned()), ("ssl.truststore.location", dir.join(AUTHORITY).display().to_string())]
+    [
+        (broker::SSL_TRUSTSTORE_TYPE.name, "PEM".to_owned()),
+        (broker::SSL_TRUSTSTORE_LOCATION.name, dir.join(AUTHORITY).display().to_string()),
+    ]
 }
 
 #[cfg(test)]

@@ -165,7 +165,7 @@ impl Reader<'_> {
         let has_others = voters.len() > 1 || bootstrap.len() > 1;
         if is_controller && has_others && !listeners.iter().any(|listener| listener.is_controller) {
             let message = "a quorum of several controllers requires a controller listener; add CONTROLLER://:9093";
-            return Err(ConfigError::new("listeners", message.to_owned()));
+            return Err(ConfigError::new(broker::LISTENERS.name, message.to_owned()));
         }
 
         if !is_controller && is_voter {
@@ -241,7 +241,7 @@ fn voter(text: &str) -> Result<(NodeId, Endpoint), ConfigError> {
     });
     parsed.ok_or_else(|| {
         ConfigError::new(
-            "controller.quorum.voters",
+            broker::CONTROLLER_QUORUM_VOTERS.name,
             format!("'{text}' is invalid; expected id@host:port, for example 1@controller-1:9093"),
         )
     })

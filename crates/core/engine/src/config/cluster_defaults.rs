@@ -18,28 +18,31 @@ use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, fo
 
 /// The properties that need a restart, and so have no cost in their definition, but for which a different value can
 /// lose records or committed offsets.
-const CRITICAL_READ_ONLY: [&str; 3] =
-    ["log.cleaner.enable", "offsets.retention.minutes", "transactional.id.expiration.ms"];
+const CRITICAL_READ_ONLY: [&str; 3] = [
+    broker::LOG_CLEANER_ENABLE.name,
+    broker::OFFSETS_RETENTION_MINUTES.name,
+    broker::TRANSACTIONAL_ID_EXPIRATION_MS.name,
+];
 
 /// The compared properties that are not the default of a topic config.
 const BROKER_PROPERTIES: [&str; 17] = [
-    "auto.create.topics.enable",
-    "default.replication.factor",
-    "delete.topic.enable",
-    "log.cleaner.enable",
-    "num.partitions",
-    "offsets.retention.minutes",
-    "offsets.topic.num.partitions",
-    "offsets.topic.replication.factor",
-    "ottla.registry.topic",
-    "producer.id.expiration.ms",
-    "replica.lag.time.max.ms",
-    "transaction.max.timeout.ms",
-    "transaction.partition.verification.enable",
-    "transaction.state.log.min.isr",
-    "transaction.state.log.num.partitions",
-    "transaction.state.log.replication.factor",
-    "transactional.id.expiration.ms",
+    broker::AUTO_CREATE_TOPICS_ENABLE.name,
+    broker::DEFAULT_REPLICATION_FACTOR.name,
+    broker::DELETE_TOPIC_ENABLE.name,
+    broker::LOG_CLEANER_ENABLE.name,
+    broker::NUM_PARTITIONS.name,
+    broker::OFFSETS_RETENTION_MINUTES.name,
+    broker::OFFSETS_TOPIC_NUM_PARTITIONS.name,
+    broker::OFFSETS_TOPIC_REPLICATION_FACTOR.name,
+    broker::OTTLA_REGISTRY_TOPIC.name,
+    broker::PRODUCER_ID_EXPIRATION_MS.name,
+    broker::REPLICA_LAG_TIME_MAX_MS.name,
+    broker::TRANSACTION_MAX_TIMEOUT_MS.name,
+    broker::TRANSACTION_PARTITION_VERIFICATION_ENABLE.name,
+    broker::TRANSACTION_STATE_LOG_MIN_ISR.name,
+    broker::TRANSACTION_STATE_LOG_NUM_PARTITIONS.name,
+    broker::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name,
+    broker::TRANSACTIONAL_ID_EXPIRATION_MS.name,
 ];
 
 /// One broker's entries in a DescribeConfigs response for [`property_names`], with synonyms.

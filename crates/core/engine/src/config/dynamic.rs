@@ -26,7 +26,7 @@ use super::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX};
 /// The property that sets whether a node applies the dynamic overrides of its connection properties.
 pub const DYNAMIC_SECURITY: &str = broker::OTTLA_DYNAMIC_SECURITY_ENABLE.name;
 /// The properties with which Apache Kafka can close a listener, or secure it, at runtime. Ottla cannot.
-const LISTENERS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
+const LISTENERS: [&str; 2] = [broker::LISTENERS.name, broker::LISTENER_SECURITY_PROTOCOL_MAP.name];
 
 /// The property that sets whether the controller adds replicas to `__consumer_offsets` as brokers join.
 pub(crate) const OFFSETS_AUTO_REPLICATION: &str = broker::OTTLA_OFFSETS_TOPIC_AUTO_REPLICATION_ENABLE.name;

@@ -69,13 +69,13 @@ impl fmt::Display for Listener {
 /// Derives the default for `listeners` from other properties. A controller-only node gets just a controller listener.
 /// If `advertised.listeners` is set, the node has remote clients, so it binds all interfaces as Kafka does.
 pub(super) fn apply_defaults(properties: &mut Properties) {
-    let roles = properties.get("process.roles").map_or("broker", String::as_str);
+    let roles = properties.get(broker::PROCESS_ROLES.name).map_or("broker", String::as_str);
     if !items(roles).iter().any(|role| role == "broker") {
-        properties.entry("listeners".to_owned()).or_insert_with(|| DEFAULT_CONTROLLER_LISTENER.to_owned());
+        properties.entry(broker::LISTENERS.name.to_owned()).or_insert_with(|| DEFAULT_CONTROLLER_LISTENER.to_owned());
     }
 
-    if properties.contains_key("advertised.listeners") {
-        properties.entry("listeners".to_owned()).or_insert_with(|| WILDCARD_LISTENER.to_owned());
+    if properties.contains_key(broker::ADVERTISED_LISTENERS.name) {
+        properties.entry(broker::LISTENERS.name.to_owned()).or_insert_with(|| WILDCARD_LISTENER.to_owned());
     }
 }
 
@@ -90,7 +90,7 @@ fn is_wildcard_host(host: &str) -> bool {
 /// Fails if a listener is malformed, duplicated or has no security protocol, or if an advertised listener
 /// is not in `listeners`.
 pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError> {
-    let listeners = properties.get("listeners").map_or(DEFAULT_LISTENER, String::as_str);
+    let listeners = properties.get(broker::LISTENERS.name).map_or(DEFAULT_LISTENER, String::as_str);
     let controllers = controller_names(properties);
 
     // As in Kafka, a controller listener defaults to PLAINTEXT only if `listener.security.protocol.map` is unset and no
@@ -99,21 +99,21 @@ pub(super) fn read(properties: &Properties) -> Result<Vec<Listener>, ConfigError
     let has_default = protocol_map(properties).is_empty() && !items(listeners).iter().any(is_secured);
     let mut found: Vec<Listener> = Vec::new();
     for text in items(listeners) {
-        let (name, host, port) = split(&text).ok_or_else(|| malformed("listeners", &text))?;
+        let (name, host, port) = split(&text).ok_or_else(|| malformed(broker::LISTENERS.name, &text))?;
         let is_controller = controllers.contains(&name);
         let default = (is_controller && has_default).then_some(SecurityProtocol::Plaintext);
         let protocol = protocol_of(properties, &name)?.or(default).ok_or_else(|| unmapped(&name))?;
 
         if found.iter().any(|other| other.name == name) {
             return Err(ConfigError::new(
-                "listeners",
+                broker::LISTENERS.name,
                 format!("{name} is defined twice; listener names must be unique"),
             ));
         }
 
         if port != 0 && found.iter().any(|other| other.port == port && other.host == host) {
             return Err(ConfigError::new(
-                "listeners",
+                broker::LISTENERS.name,
                 format!("two listeners use port {port}; give each its own port"),
             ));
         }
@@ -143,7 +143,7 @@ pub(super) fn check_roles(listeners: &[Listener], is_broker: bool, is_controller
         }
         _ => return Ok(()),
     };
-    Err(ConfigError::new("listeners", message))
+    Err(ConfigError::new(broker::LISTENERS.name, message))
 }
 
 /// Parses `host:port`, `:port` or `[::1]:port`.
@@ -154,17 +154,17 @@ pub(super) fn host_and_port(text: &str) -> Option<(String, u16)> {
 }
 
 fn advertise(properties: &Properties, listeners: &mut [Listener]) -> Result<(), ConfigError> {
-    for text in items(properties.get("advertised.listeners").map_or("", String::as_str)) {
-        let (name, host, port) = split(&text).ok_or_else(|| malformed("advertised.listeners", &text))?;
+    for text in items(properties.get(broker::ADVERTISED_LISTENERS.name).map_or("", String::as_str)) {
+        let (name, host, port) = split(&text).ok_or_else(|| malformed(broker::ADVERTISED_LISTENERS.name, &text))?;
         if !host.is_empty() && is_wildcard_host(&host) {
             let message =
                 format!("clients cannot connect to {text}; specify a host, or omit it to use this machine's name");
-            return Err(ConfigError::new("advertised.listeners", message));
+            return Err(ConfigError::new(broker::ADVERTISED_LISTENERS.name, message));
         }
 
         let Some(listener) = listeners.iter_mut().find(|listener| listener.name == name) else {
             return Err(ConfigError::new(
-                "advertised.listeners",
+                broker::ADVERTISED_LISTENERS.name,
                 format!("{name} is advertised but not defined in listeners"),
             ));
         };
@@ -185,7 +185,8 @@ fn split(text: &str) -> Option<(String, String, u16)> {
 
 /// Returns `controller.listener.names`, in upper case.
 pub(super) fn controller_names(properties: &Properties) -> Vec<String> {
-    items(&properties.get("controller.listener.names").map_or("CONTROLLER", String::as_str).to_ascii_uppercase())
+    let names = properties.get(broker::CONTROLLER_LISTENER_NAMES.name).map_or("CONTROLLER", String::as_str);
+    items(&names.to_ascii_uppercase())
 }
 
 /// Returns the listener and protocol names in `listener.security.protocol.map`, in upper case.

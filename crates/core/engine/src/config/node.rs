@@ -246,7 +246,7 @@ impl NodeConfig {
     /// Returns whether the listeners have an advertised address only in case that other nodes join.
     #[must_use]
     pub fn has_guessed_address(&self) -> bool {
-        self.has_implicit_controller && !self.properties.contains_key("advertised.listeners")
+        self.has_implicit_controller && !self.properties.contains_key(broker::ADVERTISED_LISTENERS.name)
     }
 
     /// Builds a configuration from properties.
@@ -406,7 +406,7 @@ impl Reader<'_> {
         let has_node_id = self.is_set(broker::NODE_ID);
         if self.is_set(broker::BROKER_ID) && legacy >= 0 && has_node_id && legacy != node {
             let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");
-            return Err(ConfigError { key: "broker.id".to_owned(), message });
+            return Err(ConfigError { key: broker::BROKER_ID.name.to_owned(), message });
         }
 
         let id = if has_node_id || legacy < 0 { node } else { legacy };

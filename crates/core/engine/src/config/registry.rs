@@ -3,9 +3,9 @@
 use alloc::borrow::ToOwned as _;
 use alloc::string::String;
 
-use super::broker;
 use super::reader::Reader;
 use super::{ConfigError, Listener};
+use super::{broker, topic};
 
 /// The port of Confluent's registry, which serializers and tutorials assume.
 const DEFAULT_PORT: u16 = 8081;
@@ -31,10 +31,10 @@ impl RegistryConfig {
     /// Its configs. Losing an acknowledged record would let an id be issued twice, so every write is flushed and
     /// replicated.
     pub const TOPIC_CONFIGS: [(&str, &str); 4] = [
-        ("cleanup.policy", "compact"),
-        ("flush.messages", "1"),
-        ("min.insync.replicas", "2"),
-        ("unclean.leader.election.enable", "false"),
+        (topic::CLEANUP_POLICY.name, "compact"),
+        (topic::FLUSH_MESSAGES.name, "1"),
+        (topic::MIN_INSYNC_REPLICAS.name, "2"),
+        (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name, "false"),
     ];
 }
 
@@ -57,7 +57,7 @@ impl Reader<'_> {
         });
 
         let topic = self.get(broker::OTTLA_REGISTRY_TOPIC).ok_or_else(|| ConfigError {
-            key: "ottla.registry.topic".to_owned(),
+            key: broker::OTTLA_REGISTRY_TOPIC.name.to_owned(),
             message: "must not be empty; to disable the registry, set ottla.registry.enable=false".to_owned(),
         })?;
 

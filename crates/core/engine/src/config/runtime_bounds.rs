@@ -9,6 +9,7 @@ use core::ops::RangeInclusive;
 
 use ottla_common::config::prefix::{CREATION_RATE, MAX_CONNECTIONS};
 
+use super::broker;
 use super::node::NodeConfig;
 
 /// Each fetcher opens a connection to every leader, and each cleaner gets a share of one buffer.
@@ -19,7 +20,7 @@ impl NodeConfig {
     /// Checks a dynamic value that has passed its validator. An error is a message for the client.
     pub(crate) fn check_runtime_bounds(&self, name: &str, value: &str) -> Result<(), String> {
         let Ok(number) = value.trim().parse::<i64>() else { return Ok(()) };
-        if name == "log.retention.ms" && number == 0 {
+        if name == broker::LOG_RETENTION_MS.name && number == 0 {
             return Err(format!("{name}=0 would delete all records; -1 means no limit"));
         }
 

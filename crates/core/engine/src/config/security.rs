@@ -96,7 +96,7 @@ impl Reader<'_> {
             sasl_max_receive_bytes: self.unsigned(broker::SASL_SERVER_MAX_RECEIVE_SIZE),
             reload_interval_ms: self.unsigned(broker::OTTLA_SSL_RELOAD_INTERVAL_MS),
             bootstrap_credentials: Vec::new(),
-            uses_bootstrap_credentials: properties.contains_key("ottla.sasl.scram.bootstrap.credentials"),
+            uses_bootstrap_credentials: properties.contains_key(broker::OTTLA_SASL_SCRAM_BOOTSTRAP_CREDENTIALS.name),
             http: self.http_security(broker::OTTLA_HTTP_SECURITY_PROTOCOL, listeners),
             registry: self.http_security(broker::OTTLA_REGISTRY_SECURITY_PROTOCOL, listeners),
             http_anonymous: self.get(broker::OTTLA_HTTP_ANONYMOUS_ACCESS),
@@ -109,13 +109,13 @@ impl Reader<'_> {
         let Some(class) = self.get(broker::AUTHORIZER_CLASS_NAME) else { return Ok(None) };
         if class != STANDARD_AUTHORIZER {
             let message = format!("Ottla cannot load {class}; use {STANDARD_AUTHORIZER}");
-            return Err(ConfigError::new("authorizer.class.name", message));
+            return Err(ConfigError::new(broker::AUTHORIZER_CLASS_NAME.name, message));
         }
 
         let super_users =
             Authorizer::parse_super_users(&self.get(broker::SUPER_USERS).unwrap_or_default()).map_err(|entry| {
                 ConfigError::new(
-                    "super.users",
+                    broker::SUPER_USERS.name,
                     format!("'{entry}' is invalid; expected a list such as User:admin;User:broker"),
                 )
             })?;
@@ -143,7 +143,7 @@ impl Reader<'_> {
         let is_early = |listener: &Listener| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
         let Some(listener) = listeners.iter().find(|it| !it.is_controller && is_early(it)) else { return Ok(()) };
         let message = format!("a broker listener starts only after the ACLs are loaded; remove {}", listener.name);
-        Err(ConfigError::new("early.start.listeners", message))
+        Err(ConfigError::new(broker::EARLY_START_LISTENERS.name, message))
     }
 
     fn http_security(&self, key: Key<Option<String>>, listeners: &[Listener]) -> HttpSecurity {

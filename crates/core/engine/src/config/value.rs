@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use regex_automata::util::syntax;
 
 use super::offset_reset::OffsetReset;
-use super::{ConfigKey, ConfigType, Status, Validator};
+use super::{ConfigKey, ConfigType, Status, Validator, broker};
 
 /// The only `replica.selector.class` that Ottla implements.
 pub(super) const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -110,7 +110,7 @@ impl Validate for ConfigKey {
         let value = self.check(text)?;
         match self.status {
             // Special case: the value is a Java class name, and Ottla implements only one selector.
-            _ if self.name == "replica.selector.class" && !["", RACK_AWARE].contains(&text.trim()) => {
+            _ if self.name == broker::REPLICA_SELECTOR_CLASS.name && !["", RACK_AWARE].contains(&text.trim()) => {
                 Err(unsupported(self, text))
             }
             Status::Supported | Status::NoEffect => Ok(value),

@@ -8,7 +8,7 @@ use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use super::names::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 use crate::config::{
     NodeConfig, OFFSETS_AUTO_REPLICATION, REMOTE_LOG_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION,
-    TRANSACTIONS_AUTO_REPLICATION,
+    TRANSACTIONS_AUTO_REPLICATION, broker, topic,
 };
 
 /// The internal topic of a coordinator. It is created when a client first looks for that kind of coordinator.
@@ -65,10 +65,10 @@ impl CoordinatorTopic {
     /// Returns the property that sets the partition count.
     pub(crate) const fn partitions_property(self) -> &'static str {
         match self {
-            Self::Offsets => "offsets.topic.num.partitions",
-            Self::Transactions => "transaction.state.log.num.partitions",
-            Self::ShareState => "share.coordinator.state.topic.num.partitions",
-            Self::RemoteLog => "rlmm.config.remote.log.metadata.topic.num.partitions",
+            Self::Offsets => broker::OFFSETS_TOPIC_NUM_PARTITIONS.name,
+            Self::Transactions => broker::TRANSACTION_STATE_LOG_NUM_PARTITIONS.name,
+            Self::ShareState => broker::SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS.name,
+            Self::RemoteLog => broker::RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_NUM_PARTITIONS.name,
         }
     }
 
@@ -87,15 +87,15 @@ impl CoordinatorTopic {
         let transactions = &config.transactions;
 
         let share_state = &config.share_state;
-        let compact = ("cleanup.policy", "compact".into());
+        let compact = (topic::CLEANUP_POLICY.name, "compact".into());
         match self {
             Self::Offsets => TopicDefinition {
                 partitions: groups.offsets_topic_partitions,
                 replication_factor: groups.offsets_topic_replication_factor,
                 configs: Vec::from([
                     compact,
-                    ("compression.type", "producer".into()),
-                    ("segment.bytes", groups.offsets_topic_segment_bytes.to_string()),
+                    (topic::COMPRESSION_TYPE.name, "producer".into()),
+                    (topic::SEGMENT_BYTES.name, groups.offsets_topic_segment_bytes.to_string()),
                 ]),
             },
             Self::Transactions => TopicDefinition {
@@ -103,10 +103,10 @@ impl CoordinatorTopic {
                 replication_factor: transactions.topic_replication_factor,
                 configs: Vec::from([
                     compact,
-                    ("compression.type", "uncompressed".into()),
-                    ("min.insync.replicas", transactions.topic_min_isr.to_string()),
-                    ("segment.bytes", transactions.topic_segment_bytes.to_string()),
-                    ("unclean.leader.election.enable", "false".into()),
+                    (topic::COMPRESSION_TYPE.name, "uncompressed".into()),
+                    (topic::MIN_INSYNC_REPLICAS.name, transactions.topic_min_isr.to_string()),
+                    (topic::SEGMENT_BYTES.name, transactions.topic_segment_bytes.to_string()),
+                    (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name, "false".into()),
                 ]),
             },
             Self::ShareState => TopicDefinition {
@@ -114,11 +114,11 @@ impl CoordinatorTopic {
                 replication_factor: share_state.topic_replication_factor,
                 // The coordinator prunes the topic itself.
                 configs: Vec::from([
-                    ("cleanup.policy", "delete".into()),
-                    ("compression.type", "producer".into()),
-                    ("min.insync.replicas", share_state.topic_min_isr.to_string()),
-                    ("retention.ms", "-1".into()),
-                    ("segment.bytes", share_state.topic_segment_bytes.to_string()),
+                    (topic::CLEANUP_POLICY.name, "delete".into()),
+                    (topic::COMPRESSION_TYPE.name, "producer".into()),
+                    (topic::MIN_INSYNC_REPLICAS.name, share_state.topic_min_isr.to_string()),
+                    (topic::RETENTION_MS.name, "-1".into()),
+                    (topic::SEGMENT_BYTES.name, share_state.topic_segment_bytes.to_string()),
                 ]),
             },
             Self::RemoteLog => TopicDefinition {
@@ -126,12 +126,12 @@ impl CoordinatorTopic {
                 replication_factor: config.remote_storage.topic_replication_factor,
                 // Replicas delete their local segments once they read a record, so no power loss may undo it.
                 configs: Vec::from([
-                    ("cleanup.policy", "delete".into()),
-                    ("flush.messages", "1".into()),
-                    ("min.insync.replicas", config.remote_storage.topic_min_isr.to_string()),
-                    ("retention.bytes", "-1".into()),
-                    ("retention.ms", "-1".into()),
-                    ("unclean.leader.election.enable", "false".into()),
+                    (topic::CLEANUP_POLICY.name, "delete".into()),
+                    (topic::FLUSH_MESSAGES.name, "1".into()),
+                    (topic::MIN_INSYNC_REPLICAS.name, config.remote_storage.topic_min_isr.to_string()),
+                    (topic::RETENTION_BYTES.name, "-1".into()),
+                    (topic::RETENTION_MS.name, "-1".into()),
+                    (topic::UNCLEAN_LEADER_ELECTION_ENABLE.name, "false".into()),
                 ]),
             },
         }

@@ -15,12 +15,12 @@ use crate::primitives::api_error::ApiError;
 /// The name and the value of a topic config.
 type Setting = (&'static str, &'static str);
 
-const COMPACT: Setting = ("cleanup.policy", "compact");
-const DELETE: Setting = ("cleanup.policy", "delete");
-const NO_TIME_LIMIT: Setting = ("retention.ms", "-1");
-const NO_SIZE_LIMIT: Setting = ("retention.bytes", "-1");
-const NO_TIERING: Setting = ("remote.storage.enable", "false");
-const FLUSH: Setting = ("flush.messages", "1");
+const COMPACT: Setting = (topic::CLEANUP_POLICY.name, "compact");
+const DELETE: Setting = (topic::CLEANUP_POLICY.name, "delete");
+const NO_TIME_LIMIT: Setting = (topic::RETENTION_MS.name, "-1");
+const NO_SIZE_LIMIT: Setting = (topic::RETENTION_BYTES.name, "-1");
+const NO_TIERING: Setting = (topic::REMOTE_STORAGE_ENABLE.name, "false");
+const FLUSH: Setting = (topic::FLUSH_MESSAGES.name, "1");
 
 /// The lowest batch limit that the brokers' own topics inherit, so that a tiny default stops no commit and no upload.
 const MIN_BATCH_LIMIT_BYTES: u32 = 8 << 10;
@@ -52,7 +52,7 @@ impl InternalTopic {
             log.tiering = None;
         }
 
-        if self != Self::Registry && !overrides.contains_key("max.message.bytes") {
+        if self != Self::Registry && !overrides.contains_key(topic::MAX_MESSAGE_BYTES.name) {
             log.max_message_bytes = log.max_message_bytes.max(MIN_BATCH_LIMIT_BYTES);
         }
     }

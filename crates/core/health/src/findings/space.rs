@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use ottla_common::config::topic;
 use ottla_common::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
 use ottla_planner::Disk;
 use ottla_text::shell::Command;
@@ -110,11 +111,11 @@ pub(super) fn offer_limits(mut remedy: Remedy, usage: &VolumeUsage) -> Remedy {
         let topic = &growth.space.topic;
         let (property, text) = match growth.space.cleanup {
             Cleanup::Retention => (
-                "retention.bytes",
+                topic::RETENTION_BYTES.name,
                 format!("Or limit the size of {topic}. Its oldest records are then deleted, even if they are unread:"),
             ),
             Cleanup::Tiering => (
-                "local.retention.bytes",
+                topic::LOCAL_RETENTION_BYTES.name,
                 format!("Or limit the size of {topic} on the disks. Its records stay in remote storage:"),
             ),
             Cleanup::Held => {

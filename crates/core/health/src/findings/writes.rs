@@ -1,5 +1,6 @@
 //! Producers whose records do not arrive, or do not stay.
 
+use ottla_common::config::topic;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_text::plural;
@@ -41,8 +42,8 @@ impl Finding for RejectedRecords {
     #[expect(clippy::wildcard_enum_match_arm, reason = "the other errors are bugs or rare states of a producer")]
     fn remedy(&self) -> Remedy {
         match self.error {
-            ErrorCode::MessageTooLarge => self.raise_limit("max.message.bytes"),
-            ErrorCode::RecordListTooLarge => self.raise_limit("segment.bytes"),
+            ErrorCode::MessageTooLarge => self.raise_limit(topic::MAX_MESSAGE_BYTES.name),
+            ErrorCode::RecordListTooLarge => self.raise_limit(topic::SEGMENT_BYTES.name),
             ErrorCode::InvalidRecord => Remedy::advise(
                 "Give each record a key if the topic is compacted, and a registered schema if the topic validates \
                  schemas. The producer's error message names the record and the reason.",

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_common::config::broker;
 use ottla_engine::config::{ConfigError, NodeConfig, prefixed};
 use ottla_sasl::Mechanism;
 use ottla_sasl::jaas::JaasFile;
 
-pub(super) const FILE_KEY: &str = "ottla.jaas.file";
+pub(super) const FILE_KEY: &str = broker::OTTLA_JAAS_FILE.name;
 
 /// Returns the name of the property that holds the login module for one mechanism of a listener.
 pub(super) fn key(listener: &str, mechanism: Mechanism) -> String {
@@ -51,8 +52,8 @@ pub(super) fn apply_file(
 /// Returns the listeners and mechanisms with which the node accepts logins, or logs in to other nodes.
 fn used_mechanisms(node: &NodeConfig) -> BTreeSet<(String, Mechanism)> {
     let incoming = node.listeners.iter().filter(|listener| listener.protocol.uses_sasl());
-    let incoming =
-        incoming.map(|it| (it.name.clone(), node.listener_properties(&[&it.name]), "sasl.enabled.mechanisms"));
+    let incoming = incoming
+        .map(|it| (it.name.clone(), node.listener_properties(&[&it.name]), broker::SASL_ENABLED_MECHANISMS.name));
     let outgoing = [
         (node.replication.listener.clone(), node.inter_broker_client_properties(), "sasl.mechanism"),
         (node.controller_listener_name(), node.controller_client_properties(), "sasl.mechanism"),

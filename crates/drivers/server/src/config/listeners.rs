@@ -1,6 +1,7 @@
 //! Helpers for settings that are derived from a node's listeners.
 
 use ottla_access::SecurityProtocol;
+use ottla_common::config::broker;
 use ottla_engine::config::{Listener, host_with_port};
 
 use super::sources::Sources;
@@ -8,7 +9,8 @@ use super::sources::Sources;
 /// Returns a controller listener on the same host as the first of `others`.
 #[must_use]
 pub fn controller_listener(port: u16, others: &[Listener], sources: &Sources) -> Listener {
-    let names = sources.get("controller.listener.names").and_then(|configured| configured.value.split(',').next());
+    let names =
+        sources.get(broker::CONTROLLER_LISTENER_NAMES.name).and_then(|configured| configured.value.split(',').next());
     Listener {
         name: names.unwrap_or("CONTROLLER").trim().to_uppercase(),
         host: others.first().map(|listener| listener.host.clone()).unwrap_or_default(),

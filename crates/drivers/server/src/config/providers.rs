@@ -10,7 +10,7 @@ use ottla_input::providers::{self, Undeclared};
 /// A placeholder cannot be resolved. The message contains no resolved value.
 pub(super) fn resolve(key: &str, value: &str, declarations: &Properties) -> Result<String, ConfigError> {
     let Some(definition) = broker::find(unprefixed(key)) else { return Ok(value.to_owned()) };
-    let grants_access = is_security_property(key) || definition.is_sensitive() || key == "super.users";
+    let grants_access = is_security_property(key) || definition.is_sensitive() || key == broker::SUPER_USERS.name;
     let undeclared = if grants_access { Undeclared::Reject } else { Undeclared::Keep };
     providers::resolve(value, declarations, undeclared).map_err(|message| ConfigError::new(key, message))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_common::config::broker::{SOCKET_RECEIVE_BUFFER_BYTES, SOCKET_SEND_BUFFER_BYTES};
 use ottla_common::extension::event::names;
 use ottla_common::log::StorageError;
 use ottla_engine::Input;
@@ -546,10 +547,9 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
     let send_buffer_bytes =
-        if is_configured(config, "socket.send.buffer.bytes") { config.socket_send_buffer_bytes } else { None };
-
+        config.socket_send_buffer_bytes.filter(|_| is_configured(config, SOCKET_SEND_BUFFER_BYTES.name));
     let receive_buffer_bytes =
-        if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
+        config.socket_receive_buffer_bytes.filter(|_| is_configured(config, SOCKET_RECEIVE_BUFFER_BYTES.name));
     Limits {
         max_frame_bytes: config.memory.frame_bytes as usize,
         is_frame_limit_derived: config.memory.is_frame_limit_derived,

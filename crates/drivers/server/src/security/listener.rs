@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_access::SecurityProtocol;
+use ottla_common::config::broker;
 use ottla_engine::config::Properties;
 use ottla_sasl::Mechanism;
 use ottla_sasl::server::{AuthError, Environment, Inspection, ServerConfig, ServerSession, Step};
@@ -16,7 +17,7 @@ use super::login::{Attempt, Logins, OwnLogin};
 use super::tls::ListenerTls;
 use crate::config::security_error::SecurityError;
 
-const CLIENT_AUTH: &str = "ssl.client.auth";
+const CLIENT_AUTH: &str = broker::SSL_CLIENT_AUTH.name;
 
 /// What determines the security of one port. It contains secrets.
 #[derive(PartialEq, Eq)]

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use ottla_access::Principal;
 use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
+use ottla_common::config::broker;
 use ottla_engine::config::prefixed;
 use ottla_engine::input::Origin;
 use ottla_sasl::Mechanism;
@@ -72,7 +73,7 @@ impl Requester<'_> {
         }
 
         if falls_below(listener, &|settings| self.listener_limit(settings)) {
-            let name = prefixed(&self.origin.listener, "max.connections");
+            let name = prefixed(&self.origin.listener, broker::MAX_CONNECTIONS.name);
             return Err(format!("{name} must be at least {listener}, unless you use another listener"));
         }
 

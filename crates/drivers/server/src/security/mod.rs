@@ -34,6 +34,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use ottla_access::acl::{Action, Authorizer};
+use ottla_common::config::broker;
 use ottla_engine::config::{ConfigMap, NodeConfig, SecurityConfig};
 use ottla_engine::metadata::image::SecurityMetadata;
 use tokio::runtime::Handle;
@@ -56,7 +57,7 @@ pub(crate) use listener::ListenerSecurity;
 pub(crate) use lockout::{LoginMethod, NeededConnections, OPERATOR_CONNECTIONS, Requester};
 pub(crate) use settings::Settings;
 
-const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
+const BOOTSTRAP_CREDENTIALS: &str = broker::OTTLA_SASL_SCRAM_BOOTSTRAP_CREDENTIALS.name;
 /// How many handshakes and HTTP connections of one address can make progress in each round of the scheduler.
 const TURNS_PER_ADDRESS: usize = 4;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::ConfigResource;
+use ottla_common::config::{broker, topic};
 
 use crate::reassign::Move;
 
@@ -24,16 +25,16 @@ impl Side {
     /// Returns the topic config that lists the throttled replicas.
     pub(super) const fn list_config(self) -> &'static str {
         match self {
-            Self::Leader => "leader.replication.throttled.replicas",
-            Self::Follower => "follower.replication.throttled.replicas",
+            Self::Leader => topic::LEADER_REPLICATION_THROTTLED_REPLICAS.name,
+            Self::Follower => topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS.name,
         }
     }
 
     /// Returns the broker config that holds the rate.
     pub(super) const fn rate_config(self) -> &'static str {
         match self {
-            Self::Leader => "leader.replication.throttled.rate",
-            Self::Follower => "follower.replication.throttled.rate",
+            Self::Leader => broker::LEADER_REPLICATION_THROTTLED_RATE.name,
+            Self::Follower => broker::FOLLOWER_REPLICATION_THROTTLED_RATE.name,
         }
     }
 

@@ -14,7 +14,7 @@ use ottla_protocol::messages::{CreateTopicsRequest, MetadataRequest, RequestBody
 use crate::api::is_invalid_metadata_request;
 use crate::broker::channel::{Purpose, cause_of};
 use crate::broker::shared::{BrokerState, Shared};
-use crate::config::NodeConfig;
+use crate::config::{NodeConfig, broker};
 use crate::context::Context;
 use crate::describe;
 use crate::interface::input::{Request, RequestId};
@@ -185,7 +185,7 @@ fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> Creata
     let name = name.to_string();
     let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(static_config)) else {
         // As in Apache Kafka, the controller's defaults apply unless this broker sets its own (KIP-1211).
-        let sets_partitions = static_config.properties.contains_key("num.partitions");
+        let sets_partitions = static_config.properties.contains_key(broker::NUM_PARTITIONS.name);
         let num_partitions = if sets_partitions { static_config.num_partitions } else { -1 };
         let replication_factor = static_config.default_replication_factor.unwrap_or(-1);
         return CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };

@@ -83,7 +83,7 @@ impl Controller {
         let none = ConfigMap::new();
         let has_store = self.config.remote_storage.is_enabled();
 
-        let wants_backups = overrides.get("ottla.backup.interval.ms").is_some_and(|ms| ms.trim() != "0");
+        let wants_backups = overrides.get(broker::OTTLA_BACKUP_INTERVAL_MS.name).is_some_and(|ms| ms.trim() != "0");
         let checked = match resource.kind {
             ResourceType::Topic => layers.check_topic(overrides, self.image.configs.get(resource), has_store),
             ResourceType::Broker if wants_backups && !has_store => {

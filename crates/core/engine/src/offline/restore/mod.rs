@@ -28,7 +28,7 @@ pub use self::issued::IssuedIds;
 pub use self::offsets::limit_to_losses;
 pub use self::share_groups::ShareGroups;
 use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
-use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults};
+use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults, topic};
 use crate::metadata::{
     ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, has_chosen_factor, mark_chosen_factor,
     topic_config,
@@ -147,7 +147,7 @@ impl Source {
     /// Makes sure that a topic is tiered. Its backup needs remote segments until shortly after tiering is turned off.
     pub fn enable_tiering(&mut self, topic: &Topic, config: &NodeConfig) {
         if topic_config(&self.image, config, topic).log.tiering.is_none() {
-            for (name, value) in [("remote.storage.enable", "true"), ("cleanup.policy", "delete")] {
+            for (name, value) in [(topic::REMOTE_STORAGE_ENABLE.name, "true"), (topic::CLEANUP_POLICY.name, "delete")] {
                 self.image.replay(&set(ConfigResource::topic(&topic.name), name, value)).expect("the topic exists");
             }
         }

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use ottla_common::config::broker;
 use ottla_storage::StartError;
 
 use crate::config::{NodeConfig, Origin, Sources, advertised, controller_listener, host_with_port, resolve};
 use crate::lifecycle::join::{log_dir_owner, new_cluster_id};
 
 const FLAG: Origin = Origin::Flag("--nodes");
-const ELECTION_TIMEOUT: &str = "controller.quorum.election.timeout.ms";
+const ELECTION_TIMEOUT: &str = broker::CONTROLLER_QUORUM_ELECTION_TIMEOUT_MS.name;
 
 /// Returns the configuration of each node of an in-process cluster. The nodes use consecutive ports, starting at the
 /// ports of `first`. Node N stores its data in a `nodeN` subdirectory of each log directory.
@@ -40,30 +41,31 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
 
         let dir = |dir: &String| format!("{dir}/node{id}");
         let put = |node_sources: &mut Sources, key: &str, value: String| drop(node_sources.put(key, value, FLAG));
-        put(&mut node_sources, "node.id", id.to_string());
-        node_sources.take("broker.id");
-        put(&mut node_sources, "process.roles", "broker,controller".to_owned());
+        put(&mut node_sources, broker::NODE_ID.name, id.to_string());
+        node_sources.take(broker::BROKER_ID.name);
+        put(&mut node_sources, broker::PROCESS_ROLES.name, "broker,controller".to_owned());
 
-        put(&mut node_sources, "controller.quorum.voters", voters.join(","));
-        node_sources.take("controller.quorum.bootstrap.servers");
-        put(&mut node_sources, "ottla.cluster.id", cluster_id.clone());
-        put(&mut node_sources, "log.dirs", first.log_dirs.iter().map(dir).collect::<Vec<_>>().join(","));
-        put(&mut node_sources, "metadata.log.dir", dir(&first.metadata_log_dir));
-        put(&mut node_sources, "listeners", listeners.iter().map(ToString::to_string).collect::<Vec<_>>().join(","));
+        put(&mut node_sources, broker::CONTROLLER_QUORUM_VOTERS.name, voters.join(","));
+        node_sources.take(broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name);
+        put(&mut node_sources, broker::OTTLA_CLUSTER_ID.name, cluster_id.clone());
+        put(&mut node_sources, broker::LOG_DIRS.name, first.log_dirs.iter().map(dir).collect::<Vec<_>>().join(","));
+        put(&mut node_sources, broker::METADATA_LOG_DIR.name, dir(&first.metadata_log_dir));
+        let bound: Vec<_> = listeners.iter().map(ToString::to_string).collect();
+        put(&mut node_sources, broker::LISTENERS.name, bound.join(","));
 
         let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
         if !advertised.is_empty() {
-            put(&mut node_sources, "advertised.listeners", advertised.join(","));
+            put(&mut node_sources, broker::ADVERTISED_LISTENERS.name, advertised.join(","));
         }
 
         if let Some((host, port)) = &first.http_listener {
-            put(&mut node_sources, "ottla.http.listener", host_with_port(host, offset_port(*port)));
+            put(&mut node_sources, broker::OTTLA_HTTP_LISTENER.name, host_with_port(host, offset_port(*port)));
         }
 
         if first.registry.is_listener_explicit
             && let Some((host, port)) = &first.registry.listener
         {
-            put(&mut node_sources, "ottla.registry.listener", host_with_port(host, offset_port(*port)));
+            put(&mut node_sources, broker::OTTLA_REGISTRY_LISTENER.name, host_with_port(host, offset_port(*port)));
         }
 
         // The nodes share a machine and start together, so a short timeout is enough.

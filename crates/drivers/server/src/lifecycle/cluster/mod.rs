@@ -10,6 +10,7 @@ use axum::Router;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use ottla_common::config::broker;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
 use tempfile::TempDir;
@@ -26,8 +27,13 @@ use crate::lifecycle::node::{NodeError, PreparedNode, RunningNode};
 use crate::net::faults::Faults;
 
 /// The properties that [`cluster_configs`] replaces, whatever their values.
-const ASSIGNED: [&str; 5] =
-    ["node.id", "broker.id", "process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+const ASSIGNED: [&str; 5] = [
+    broker::NODE_ID.name,
+    broker::BROKER_ID.name,
+    broker::PROCESS_ROLES.name,
+    broker::CONTROLLER_QUORUM_VOTERS.name,
+    broker::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS.name,
+];
 /// A producer can outlive a reset. If a new one got the same id, its batches would be dropped as duplicates.
 const PRODUCER_IDS_PER_RESET: i64 = 1_000_000_000;
 
@@ -64,10 +70,10 @@ impl Cluster {
         let data = temp_data_dir()?;
         let log_dirs = data.path().display().to_string();
         let defaults = [
-            ("log.dirs", log_dirs.as_str()),
-            ("listeners", "PLAINTEXT://127.0.0.1:0"),
-            ("ottla.http.listener", "127.0.0.1:0"),
-            ("ottla.registry.listener", "127.0.0.1:0"),
+            (broker::LOG_DIRS.name, log_dirs.as_str()),
+            (broker::LISTENERS.name, "PLAINTEXT://127.0.0.1:0"),
+            (broker::OTTLA_HTTP_LISTENER.name, "127.0.0.1:0"),
+            (broker::OTTLA_REGISTRY_LISTENER.name, "127.0.0.1:0"),
         ];
 
         let mut sources = Sources::default();

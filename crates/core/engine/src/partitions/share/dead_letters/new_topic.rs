@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use ottla_common::config::topic::hold::{HOLD_GROUPS, Hold};
 use ottla_common::extension::share::progress_group;
 
-use crate::config::TopicConfig;
 use crate::config::share_partition::{DEAD_LETTERS_ALLOWED, DeadLetterTopic};
+use crate::config::{TopicConfig, topic};
 
 /// What a dead letter may take beyond its record: its headers, and the margin for the leader's compression.
 const OVERHEAD_BYTES: u32 = 64 << 10;
@@ -20,9 +20,9 @@ pub(super) fn configs(choice: DeadLetterTopic<'_>, group: &str, source: &TopicCo
     let max_message_bytes = source.log.max_message_bytes.saturating_add(OVERHEAD_BYTES).min(i32::MAX.unsigned_abs());
     let mut configs = Vec::from([
         (DEAD_LETTERS_ALLOWED, "true".into()),
-        ("cleanup.policy", "delete".into()),
-        ("max.message.bytes", max_message_bytes.to_string()),
-        ("message.timestamp.type", "CreateTime".into()),
+        (topic::CLEANUP_POLICY.name, "delete".into()),
+        (topic::MAX_MESSAGE_BYTES.name, max_message_bytes.to_string()),
+        (topic::MESSAGE_TIMESTAMP_TYPE.name, "CreateTime".into()),
     ]);
 
     // Retention must not delete a dead letter before a redrive has handled it. Only the default topic is known to have
@@ -31,7 +31,7 @@ pub(super) fn configs(choice: DeadLetterTopic<'_>, group: &str, source: &TopicCo
     if choice == DeadLetterTopic::Default && Hold::item_for(&progress) == progress {
         configs.push((HOLD_GROUPS, progress));
     } else {
-        configs.extend([("retention.ms", "-1".into()), ("retention.bytes", "-1".into())]);
+        configs.extend([(topic::RETENTION_MS.name, "-1".into()), (topic::RETENTION_BYTES.name, "-1".into())]);
     }
     configs
 }
