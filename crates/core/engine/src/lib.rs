@@ -10,21 +10,20 @@
 //!
 //! From top to bottom. `cargo xtask check imports` reads this list, and fails if a module imports one above it.
 //!
+//! - `offline` has the tools for a stopped node. They build the snapshot that recovers a lost quorum (ADR 0041), and
+//!   the first snapshot of a cluster that is restored from a backup (ADR 0026).
 //! - `node` is the entry point of every request. It authorizes requests, routes inputs, and passes requests and
 //!   responses between the roles.
-//! - `quorum_recovery` decides whether a lost quorum may be recovered from one node, and builds the snapshot that does
-//!   it (ADR 0041).
-//! - `restore` turns the metadata of a backup into the first snapshot of a new cluster, and limits the offsets of
-//!   groups to the restored records.
 //! - `broker` is the broker role. It registers, applies committed metadata to its replicas and fetches from leaders. It
 //!   also schedules compaction, the scrubber, repairs, moves between log directories and the work on remote storage,
 //!   and detects stalls (ADR 0032). Each of these is a component that owns its state, and only the router connects
 //!   them.
 //! - `controller` manages topics, brokers, configs, ACLs, users and quotas. It runs unclean recovery (ADR 0009) and
 //!   self-healing (ADR 0034). It is active only while this node leads the quorum.
+//! - `coordinators` has the group, transaction and share coordinators, and the runtime that they share (ADR 0013).
 //! - `partitions` serves the requests on partition logs: produce, fetch (ADR 0016), queries, and share-partitions (ADR
 //!   0023).
-//! - `coordinators` has the group, transaction and share coordinators, and the runtime that they share (ADR 0013).
+//! - `calls` sends requests to the leaders of partitions, and has the clients of the coordinators.
 //! - `replica` is one partition replica: its offsets, acknowledgements, flushes and high watermark. A leader tracks the
 //!   ISR, and a follower truncates and appends (ADR 0030, ADR 0031).
 //! - `describe` has the handlers that only read the metadata image.
@@ -34,6 +33,7 @@
 //! - `api` has one descriptor per API: its listeners, route, cost, quota, permissions, splitting and error response.
 //! - `metadata` is the metadata image, with the configs and features that follow from it.
 //! - `interface` is what the engine exchanges with its driver: inputs, effects, requests to other nodes, and events.
+//!   It also has the requests to the controller.
 //! - `config` validates the properties that `ottla-common` defines, and resolves them into typed settings.
 //! - `primitives` has small types and algorithms without Kafka state.
 #![no_std]
@@ -44,6 +44,7 @@ extern crate alloc;
 pub mod api;
 mod broker;
 pub mod budget;
+mod calls;
 pub mod config;
 mod context;
 mod controller;
@@ -52,12 +53,11 @@ mod describe;
 mod interface;
 pub mod metadata;
 pub mod node;
+mod offline;
 mod partitions;
 mod primitives;
 mod quorum;
-pub mod quorum_recovery;
 mod replica;
-pub mod restore;
 
 pub use coordinators::group;
 pub use interface::effect::{self, Effect, Effects};
@@ -65,6 +65,7 @@ pub use interface::event::{self, Event, EventKind, Observer};
 pub use interface::input::{self, Input};
 pub use interface::{memory, peer};
 pub use node::{Node, NodeSetup};
+pub use offline::{quorum_recovery, restore};
 pub use partitions::share;
 pub use primitives::snapshot_id::SnapshotId;
 pub use primitives::time::{self, Mono, Now};

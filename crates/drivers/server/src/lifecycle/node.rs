@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_common::config::broker::{SOCKET_RECEIVE_BUFFER_BYTES, SOCKET_SEND_BUFFER_BYTES};
+use ottla_common::extension::event::names;
 use ottla_common::log::StorageError;
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
@@ -216,8 +218,10 @@ impl BoundNode {
         let events = EventLog::new(&config);
         if !config.is_broker {
             // A broker's start is known from its registration.
-            events
-                .add(Record::new(RecordKey::default(), "ctrl.started", Id::Controller(addresses.node_id)), clock.now());
+            events.add(
+                Record::new(RecordKey::default(), names::CTRL_STARTED, Id::Controller(addresses.node_id)),
+                clock.now(),
+            );
         }
         let setup = NodeSetup {
             config: config.clone(),
@@ -543,10 +547,9 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
     let send_buffer_bytes =
-        if is_configured(config, "socket.send.buffer.bytes") { config.socket_send_buffer_bytes } else { None };
-
+        config.socket_send_buffer_bytes.filter(|_| is_configured(config, SOCKET_SEND_BUFFER_BYTES.name));
     let receive_buffer_bytes =
-        if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
+        config.socket_receive_buffer_bytes.filter(|_| is_configured(config, SOCKET_RECEIVE_BUFFER_BYTES.name));
     Limits {
         max_frame_bytes: config.memory.frame_bytes as usize,
         is_frame_limit_derived: config.memory.is_frame_limit_derived,

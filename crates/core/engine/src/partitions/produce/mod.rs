@@ -16,6 +16,7 @@
 
 mod established;
 mod memory;
+mod mirror_reports;
 mod response;
 mod restore;
 mod slot;
@@ -34,8 +35,8 @@ use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::TopicProduceData;
 use ottla_protocol::records::{CheckedBatch, CheckedRecords, ValidationError};
 
+use crate::calls::verifier::{Verdicts, Verifier};
 use crate::context::{Context, Timer};
-use crate::coordinators::verifier::{Verdicts, Verifier};
 use crate::interface::effect::Effect;
 use crate::interface::input::{ConnectionId, Origin, Request, RequestId};
 use crate::primitives::id_map::IdMap;
@@ -43,6 +44,7 @@ use crate::primitives::time::Mono;
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, Waiter};
 
 use established::EstablishedProducers;
+use mirror_reports::MirrorReports;
 use slot::{Progress, Slot};
 use validate::Admission;
 
@@ -91,6 +93,7 @@ pub(crate) struct Produces {
     /// The latest request of each connection, until it is appended.
     latest: IdMap<ConnectionId, RequestId>,
     established: EstablishedProducers,
+    pub(crate) mirror_reports: MirrorReports,
 }
 
 impl Produces {
@@ -104,14 +107,14 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         let id = request.id;
-        let report = restore::mirror_report(request, &body);
+        let report = mirror_reports::read(request, &body);
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
         if pending.open_slots == 0 {
             return pending.finish(cx);
         }
 
         if let Some(report) = report {
-            pending.pass_on(report, replicas, cx);
+            self.mirror_reports.insert(report, &pending, replicas, cx.now.mono);
         }
 
         pending.client_id = request.client_id.take();
