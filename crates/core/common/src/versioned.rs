@@ -16,7 +16,7 @@ pub struct Versioned<'a, T> {
 /// Why an object cannot be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unreadable {
-    /// It has this version, which is not the expected one.
+    /// It has this version, which this release does not know.
     UnknownVersion(u32),
     /// It does not have the form of its version.
     Damaged,
@@ -27,14 +27,14 @@ struct Header {
     version: Option<u32>,
 }
 
-/// Reads an object of the `expected` version. An object without that field has version 1.
+/// Reads an object of a version from 1 to `latest`, all of which `T` must accept. An object without that field has version 1.
 ///
 /// # Errors
 /// See [`Unreadable`].
-pub fn decode<T: DeserializeOwned>(json: &[u8], expected: u32) -> Result<T, Unreadable> {
+pub fn decode<T: DeserializeOwned>(json: &[u8], latest: u32) -> Result<T, Unreadable> {
     let header: Header = serde_json::from_slice(json).map_err(|_| Unreadable::Damaged)?;
     let version = header.version.unwrap_or(1);
-    if version != expected {
+    if !(1..=latest).contains(&version) {
         return Err(Unreadable::UnknownVersion(version));
     }
 

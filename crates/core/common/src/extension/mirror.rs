@@ -68,6 +68,38 @@ impl fmt::Display for MirrorId<'_> {
     }
 }
 
+/// What clients can do with a copy before its promotion. They can never write to it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Access {
+    /// It does not exist for them.
+    #[default]
+    Hidden,
+    /// They can fetch from it, and commit offsets in it.
+    Readable,
+    /// It was readable, but no longer matches its source. Their fetches fail, so that they notice.
+    Failed,
+}
+
+impl Access {
+    /// Returns the value of the topic's config.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Hidden => "hidden",
+            Self::Readable => "readable",
+            Self::Failed => "failed",
+        }
+    }
+
+    /// Reads the topic's config.
+    #[must_use]
+    pub fn of_config(value: Option<&str>) -> Self {
+        let value = value.map(str::trim);
+        [Self::Readable, Self::Failed].into_iter().find(|access| Some(access.name()) == value).unwrap_or_default()
+    }
+}
+
 /// What a mirror tells the leader of its state topic with every write.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MirrorReport {

@@ -205,6 +205,9 @@ tags! {
     /// In `__consumer_offsets` and `__share_group_state`: the leader epoch of the partition's latest loss when the
     /// position was stored, as an `int32`. Only later losses limit the position (ADR 0044).
     KNOWN_LOSS_TAG: LeaderEpoch = 20_301 in OffsetCommitValue, ShareSnapshotValue;
+    /// Empty. In `__consumer_offsets`: a client has committed the offset in a mirror's readable copy, so the mirror no
+    /// longer overwrites the group's offsets (ADR 0042).
+    OWN_COMMIT_TAG: () = 20_302 in OffsetCommitValue;
     /// In the metadata log: the JSON of the partition's losses, as `reported` and `pending` (ADR 0044).
     LOSSES_TAG: History = 20_300 in PartitionRecord, PartitionChangeRecord;
     /// Empty. In the metadata log: someone has chosen the partition's replication factor, so it does not gain replicas

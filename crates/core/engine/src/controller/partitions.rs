@@ -15,7 +15,7 @@ use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use super::topics::NewPartitions;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
-use crate::metadata::{InternalTopic, MetadataCause, TopicRef, Viewer, names};
+use crate::metadata::{InternalTopic, MetadataCause, READ_ONLY_COPY, TopicRef, Viewer, names};
 
 impl Controller {
     /// Handles CreatePartitions. Topics succeed or fail independently, and existing partitions do not change.
@@ -116,6 +116,7 @@ impl Controller {
         let topic = viewer
             .find(&self.image, TopicRef::Name(name))
             .map_err(|code| ApiError::new(code, "This server does not host this topic-partition.".to_string()))?;
+        viewer.check_write(&self.image, name).map_err(|code| ApiError::new(code, READ_ONLY_COPY))?;
 
         // During a move, the replicas include both the old and the new ones.
         let factor = topic.partitions.first().map_or(1, |partition| partition.target_replicas().len());

@@ -1,9 +1,10 @@
 //! Guards `ottla.restore.id`: a topic can get it only when it is created, and loses it only on purpose (ADR 0028).
 
 use alloc::format;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 
 use ottla_common::extension::hidden::{RESTORE_ID_PREFIX, restored_topic_id};
+use ottla_common::extension::mirror::Access;
 use ottla_common::extension::tags::{DELETED_TOPIC_ID_TAG, FIRST_EPOCH_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
@@ -12,7 +13,7 @@ use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use super::Controller;
 use crate::api::ApiError;
 use crate::config::ConfigMap;
-use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use crate::config::topic::restore::{MIRROR_ACCESS, MIRROR_GENERATION, MIRROR_SOURCE_TOPICS, RESTORE_ID};
 use crate::metadata::InternalTopic;
 
 /// Leaves room for the elections and restores that follow.
@@ -48,6 +49,17 @@ pub(super) fn check_generation(current: &ConfigMap, new: &ConfigMap) -> Result<(
         return Err(ApiError::new(ErrorCode::InvalidConfig, format!("{MIRROR_GENERATION} can only increase.")));
     }
     Ok(())
+}
+
+/// Keeps the configs of a mirror to its unpublished topics, and a failed copy from becoming readable again. A late
+/// request must not undo either.
+pub(super) fn limit_mirror_configs(current: &ConfigMap, new: &mut ConfigMap) {
+    if !new.contains_key(RESTORE_ID) {
+        new.remove(MIRROR_ACCESS);
+        new.remove(MIRROR_SOURCE_TOPICS);
+    } else if Access::of_config(current.get(MIRROR_ACCESS).map(String::as_str)) == Access::Failed {
+        new.insert(MIRROR_ACCESS.into(), Access::Failed.name().into());
+    }
 }
 
 impl Controller {

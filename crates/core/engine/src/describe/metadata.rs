@@ -74,7 +74,10 @@ pub(crate) fn handle(view: View<'_>, request: &MetadataRequest) -> MetadataRespo
             let visible = view.image.topics.iter().filter(|topic| viewer.sees(view.image, &topic.name));
             visible.map(|topic| describe_topic(view, topic, operations)).collect()
         }
-        RequestedTopics::Topics(topics) => describe_requested_topics(view, topics, version, operations),
+        RequestedTopics::Topics(topics) => {
+            let would_create = version < 4 || request.allow_auto_topic_creation;
+            describe_requested_topics(view, topics, would_create, operations)
+        }
     };
 
     MetadataResponse {
@@ -103,12 +106,12 @@ fn brokers(view: View<'_>) -> Vec<MetadataResponseBroker> {
 fn describe_requested_topics(
     view: View<'_>,
     topics: &[MetadataRequestTopic],
-    version: i16,
+    would_create: bool,
     operations: i32,
 ) -> Vec<MetadataResponseTopic> {
     // Remove duplicates by sorting, which is faster than building a set. Speed matters because a request can list a
     // million topics, and the node does nothing else while handling it.
-    if by_id(topics, version) {
+    if by_id(topics, view.request.version) {
         let ids = topics.iter().filter(|topic| !topic.topic_id.is_zero()).map(|topic| topic.topic_id);
         let mut ids: Vec<_> = ids.collect();
         ids.sort_unstable();
@@ -132,16 +135,22 @@ fn describe_requested_topics(
     let mut names: Vec<&str> = topics.iter().filter_map(|topic| topic.name.as_deref()).collect();
     names.sort_unstable();
     names.dedup();
-    names.into_iter().map(|name| by_name(view, name, operations)).collect()
+    names.into_iter().map(|name| by_name(view, name, would_create, operations)).collect()
 }
 
-fn by_name(view: View<'_>, name: &str, operations: i32) -> MetadataResponseTopic {
+fn by_name(view: View<'_>, name: &str, would_create: bool, operations: i32) -> MetadataResponseTopic {
     if let Ok(topic) = Viewer::of(view.request).find(view.image, TopicRef::Name(name)) {
         return describe_topic(view, topic, operations);
     }
 
-    let code =
-        if names::check(name).is_err() { ErrorCode::InvalidTopicException } else { ErrorCode::UnknownTopicOrPartition };
+    let code = if names::check(name).is_err() {
+        ErrorCode::InvalidTopicException
+    } else if would_create && !names::is_internal(name) && view.image.configs.is_in_mirror_source(name) {
+        // A producer that has moved too early would wait for the topic until its records expire (ADR 0042).
+        ErrorCode::PolicyViolation
+    } else {
+        ErrorCode::UnknownTopicOrPartition
+    };
     MetadataResponseTopic {
         error_code: code as i16,
         name: Some(name.to_string()),

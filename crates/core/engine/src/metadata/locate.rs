@@ -66,12 +66,15 @@ impl Topic {
     }
 }
 
-/// Returns the log id of a partition that exists for clients, whether or not this node hosts it.
+/// Returns the log id of a partition that exists for clients, whether or not this node hosts it. Transactions and share
+/// groups use this, so a mirror's copy is an error.
 pub(crate) fn locate(image: &Image, topic: TopicRef<'_>, partition: i32) -> Result<LogId, ErrorCode> {
-    locate_for(Viewer::Client, image, topic, partition)
+    let topic = Viewer::Client.find(image, topic)?;
+    Viewer::Client.check_write(image, &topic.name)?;
+    topic.log(partition)
 }
 
-/// Like [`locate`], among the topics that `viewer` sees.
+/// Returns the log id of a partition that `viewer` sees.
 pub(crate) fn locate_for(
     viewer: Viewer<'_>,
     image: &Image,

@@ -37,6 +37,7 @@ pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TO
 pub(crate) use ottla_common::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
 pub(crate) use share_partition_key::SharePartitionKey;
+pub(crate) use viewer::READ_ONLY_COPY;
 pub use viewer::Viewer;
 
 pub use crate::interface::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};

@@ -1,15 +1,20 @@
-//! Hides a topic from clients while it is being restored (ADR 0028) or mirrored (ADR 0042).
+//! Hides a topic from clients, or keeps them from writing, while it is being restored (ADR 0028) or mirrored (ADR 0042).
 
 use ottla_common::extension::hidden::RESTORE_ID_PREFIX;
-use ottla_common::extension::mirror::MirrorId;
+use ottla_common::extension::mirror::{Access, MirrorId};
+use ottla_protocol::ErrorCode;
 
 use super::Image;
 use crate::interface::input::Request;
 
+/// Explains the error of [`Viewer::check_write`].
+pub(crate) const READ_ONLY_COPY: &str =
+    "The topic is a read-only copy of another cluster's. Write to that cluster until `ottla mirror promote`.";
+
 /// The sender of a request, as far as that decides which topics exist for it. ACLs apply in addition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Viewer<'a> {
-    /// Sees the topics that are not being restored.
+    /// Sees the topics that are not being restored, and a mirror's readable copies.
     Client,
     /// Sees only the unfinished topics with this `ottla.restore.id`, so a late request cannot change a published one.
     Restore(&'a str),
@@ -42,11 +47,25 @@ impl<'a> Viewer<'a> {
     #[inline]
     pub(crate) fn sees(self, image: &Image, topic: &str) -> bool {
         match self {
-            Self::Client => image.configs.restore_id(topic).is_none(),
+            Self::Client => image.configs.access(topic) != Some(Access::Hidden),
             Self::Restore(id) => image.configs.restore_id(topic) == Some(id),
             Self::Mirror(id) => is_hidden_for_mirror(image, topic, id),
             Self::Broker => true,
         }
+    }
+
+    /// Checks that the sender may change the log or the partitions of a topic that it sees.
+    #[inline]
+    pub(crate) fn check_write(self, image: &Image, topic: &str) -> Result<(), ErrorCode> {
+        let is_denied = matches!(self, Self::Client) && image.configs.access(topic).is_some();
+        if is_denied { Err(ErrorCode::PolicyViolation) } else { Ok(()) }
+    }
+
+    /// Checks that the sender may fetch from a topic that it sees.
+    #[inline]
+    pub(crate) fn check_fetch(self, image: &Image, topic: &str) -> Result<(), ErrorCode> {
+        let is_denied = matches!(self, Self::Client) && image.configs.access(topic) == Some(Access::Failed);
+        if is_denied { Err(ErrorCode::PolicyViolation) } else { Ok(()) }
     }
 }
 

@@ -85,8 +85,8 @@ pub(crate) struct RunningMirrors {
 impl Finding for RunningMirrors {
     const TITLE: &str = "Mirror running";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A [mirror](../operate/mirror.md) is copying topics from another cluster. Clients cannot see \
-        them until it is promoted.";
+    const DOCS: &str = "A [mirror](../operate/mirror.md) is copying topics from another cluster. Clients cannot write \
+        to them until it is promoted.";
 
     fn subjects(&self) -> Vec<Subject> {
         self.mirror.subjects()
@@ -98,7 +98,7 @@ impl Finding for RunningMirrors {
             Some(lag) => format!("is {} behind the source", plural(lag, "record")),
             None => "has not measured its lag yet".to_owned(),
         };
-        let topics = plural(self.topics, "hidden topic");
+        let topics = plural(self.topics, "topic");
         let progress = format!("The mirror {} copies {topics}, and {lag}.", self.mirror.name);
 
         if self.overtaken_offsets == 0 {

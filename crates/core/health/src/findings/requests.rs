@@ -132,11 +132,15 @@ impl Finding for IncompatibleAssignors {
 pub(crate) struct RejectedRequests {
     pub(crate) clients: Clients,
     pub(crate) api: String,
+    pub(crate) topic: Option<String>,
     pub(crate) error: ErrorCode,
     pub(crate) advice: &'static str,
 }
 
 impl RejectedRequests {
+    pub(crate) const TOO_EARLY: &str = "The topic still belongs to the source of a mirror, or its copy has failed, which \
+        `ottla mirror status` shows. Until its promotion, configure the source's address";
+
     /// Returns the advice for an error that only a change to the application or to a limit ends.
     #[expect(clippy::wildcard_enum_match_arm, reason = "clients handle the other errors, or they have their own kind")]
     pub(crate) const fn advice_for(error: ErrorCode) -> Option<&'static str> {
@@ -166,14 +170,16 @@ impl Finding for RejectedRequests {
     const TITLE: &str = "Requests rejected";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A producer or a consumer has a setting that the brokers do not accept, such as a timeout \
-        outside their limits or an invalid name.";
+        outside their limits or an invalid name. Or it has moved here before its topic, which a \
+        [mirror](../operate/mirror.md) has not promoted.";
 
     fn subjects(&self) -> Vec<Subject> {
         self.clients.subjects()
     }
 
     fn sentence(&self) -> String {
-        format!("The {} requests of {} are rejected with {}.", self.api, self.clients, self.error.name())
+        let topic = self.topic.as_ref().map(|topic| format!(" for topic {topic}")).unwrap_or_default();
+        format!("The {} requests of {}{topic} are rejected with {}.", self.api, self.clients, self.error.name())
     }
 
     fn remedy(&self) -> Remedy {

@@ -69,7 +69,7 @@ enum Cause {
     Fenced { transactional_id: Option<String> },
     DuplicateInstanceId { group: Option<String> },
     IncompatibleAssignors { group: Option<String>, is_remote: bool },
-    RejectedRequests { error: ErrorCode, advice: &'static str },
+    RejectedRequests { topic: Option<String>, error: ErrorCode, advice: &'static str },
     OutOfRange { topic: Option<String> },
     RemovedFromGroup { group: Option<String> },
 }
@@ -174,8 +174,12 @@ fn cause_of(error: &ClientError, client: &Client) -> Option<Cause> {
         }
         // Tools also get this error for a group that does not exist.
         ErrorCode::GroupIdNotFound if api == ApiKey::OffsetFetch => return None,
+        // Only a mirror's copies and the topics of its source cause this in the requests of an application.
+        ErrorCode::PolicyViolation if topic.is_some() => {
+            Cause::RejectedRequests { topic, error: code, advice: RejectedRequests::TOO_EARLY }
+        }
         _ if api == ApiKey::Produce && is_rejection(code) => Cause::RejectedRecords { topic, error: code },
-        _ => Cause::RejectedRequests { error: code, advice: RejectedRequests::advice_for(code)? },
+        _ => Cause::RejectedRequests { topic: None, error: code, advice: RejectedRequests::advice_for(code)? },
     })
 }
 
@@ -265,8 +269,8 @@ fn to_problem(cause: Cause, Affected { clients, example, age_ms }: Affected) -> 
         Cause::IncompatibleAssignors { group, is_remote } => {
             Problem::new(IncompatibleAssignors { clients, group, is_remote })
         }
-        Cause::RejectedRequests { error, advice } => {
-            Problem::new(RejectedRequests { clients, api: example.api, error, advice })
+        Cause::RejectedRequests { topic, error, advice } => {
+            Problem::new(RejectedRequests { clients, api: example.api, topic, error, advice })
         }
         Cause::OutOfRange { topic } => Problem::new(OutOfRange { clients, topic }),
         Cause::RemovedFromGroup { group } => Problem::new(RemovedFromGroup { clients, group }),

@@ -52,6 +52,8 @@ fn a_failing_application_is_named_but_leaves_the_cluster_healthy() {
         ("ConsumerGroupHeartbeat", ErrorCode::UnreleasedInstanceId, Kind::DuplicateInstanceIds),
         ("JoinGroup", ErrorCode::InconsistentGroupProtocol, Kind::IncompatibleAssignors),
         ("JoinGroup", ErrorCode::InvalidSessionTimeout, Kind::RejectedRequests),
+        ("Produce", ErrorCode::PolicyViolation, Kind::RejectedRequests),
+        ("Metadata", ErrorCode::PolicyViolation, Kind::RejectedRequests),
         ("EndTxn", ErrorCode::ProducerFenced, Kind::FencedProducers),
         ("EndTxn", ErrorCode::InvalidProducerEpoch, Kind::FencedProducers),
         ("Metadata", ErrorCode::UnknownTopicOrPartition, Kind::MissingTopics),

@@ -42,11 +42,19 @@ keys! {
     OTTLA_RESTORE_ID: String = "ottla.restore.id",
         "", Any, (Operation("`ottla restore --topic` or `ottla mirror`"), Nothing), &[],
         "Set by `ottla restore --topic` or `ottla mirror` until the topic is complete. Meanwhile, other clients cannot \
-         see the topic, and neither retention nor compaction applies.";
+         write to the topic, and see it only if it is a readable copy. Neither retention nor compaction applies.";
     OTTLA_MIRROR_GENERATION: Long = "ottla.mirror.generation",
         "0", Any, (Operation("`ottla mirror`"), Nothing), &[],
         "Raised by each process of `ottla mirror` in the topic that holds the mirror's state, to fence the earlier \
          ones.";
+    OTTLA_MIRROR_ACCESS: String = "ottla.mirror.access",
+        "hidden", OneOf(&["hidden", "readable", "failed"]), (Operation("`ottla mirror`"), Nothing), &[],
+        "Set by `ottla mirror run --readable` in each copy. Clients can read a `readable` one, and their fetches from a \
+         `failed` one get POLICY_VIOLATION. So do all writes.";
+    OTTLA_MIRROR_SOURCE_TOPICS: List = "ottla.mirror.source.topics",
+        "", Any, (Operation("`ottla mirror`"), Nothing), &[],
+        "Set by `ottla mirror` in the topic that holds its state: the names of the source's topics, or `*` if they are \
+         too many. No such topic is created automatically.";
     OTTLA_FLUSH_BEFORE_ACK: Boolean = "ottla.flush.before.ack",
         "true", Any, (Portable, cost::FLUSH_BEFORE_ACK), &[same(broker::OTTLA_FLUSH_BEFORE_ACK)],
         "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \

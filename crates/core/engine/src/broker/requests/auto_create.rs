@@ -175,7 +175,9 @@ fn missing_topics(
     };
 
     let requested = describe::topics_by_name(body, request.version).into_iter();
-    let mut missing: Vec<String> = requested.filter(is_missing).map(ToString::to_string).collect();
+    // The consumers of a topic in a mirror's source would never see what is written here.
+    let allowed = requested.filter(is_missing).filter(|name| !cx.image.configs.is_in_mirror_source(name));
+    let mut missing: Vec<String> = allowed.map(ToString::to_string).collect();
     missing.sort_unstable();
     missing.dedup();
     missing

@@ -222,6 +222,7 @@ impl Controller {
             }
             super::restored_topics::check_generation(current, &result)?;
             self.apply_restore_change(&resource.name, &mut result)?;
+            super::restored_topics::limit_mirror_configs(current, &mut result);
         }
 
         let records = differences(current, &result);

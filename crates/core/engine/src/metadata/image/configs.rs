@@ -1,12 +1,13 @@
 //! Dynamic configurations by resource.
 
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 
-use ottla_collections::OrdMap;
-use ottla_common::extension::mirror::MirrorId;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::extension::mirror::{Access, MirrorId};
 use ottla_protocol::ids::NodeId;
 
-use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use crate::config::topic::restore::{ANY_TOPIC, MIRROR_ACCESS, MIRROR_GENERATION, MIRROR_SOURCE_TOPICS, RESTORE_ID};
 use crate::config::{ConfigMap, Scope, broker, unprefixed};
 
 /// The memory of a resource that has overrides, in a controller's images and while it writes a snapshot.
@@ -127,6 +128,10 @@ pub struct Configs {
     resources: OrdMap<ConfigResource, ConfigMap>,
     /// `ottla.restore.id` by topic name. Every read and write consults this index, which is usually empty.
     restore_ids: OrdMap<String, String>,
+    /// `ottla.mirror.access` by topic name, for the same reason.
+    accesses: OrdMap<String, Access>,
+    /// `ottla.mirror.source.topics` by state topic. One Metadata request can look up a million names.
+    source_topics: OrdMap<String, Arc<OrdSet<String>>>,
     held_bytes: u64,
 }
 
@@ -149,6 +154,18 @@ impl Configs {
         self.restore_ids.get(topic).map(String::as_str)
     }
 
+    /// Returns what clients can do with a topic, if it is being restored or mirrored.
+    #[inline]
+    pub(crate) fn access(&self, topic: &str) -> Option<Access> {
+        self.restore_id(topic)?;
+        Some(self.accesses.get(topic).copied().unwrap_or_default())
+    }
+
+    /// Returns whether the source of a mirror has a topic with this name.
+    pub(crate) fn is_in_mirror_source(&self, topic: &str) -> bool {
+        self.source_topics.values().any(|names| names.contains(topic) || names.contains(ANY_TOPIC))
+    }
+
     /// Iterates over the topics that are being restored or mirrored, each with its restore id.
     pub(crate) fn hidden_topics(&self) -> impl Iterator<Item = (&str, &str)> {
         self.restore_ids.iter().map(|(topic, id)| (topic.as_str(), id.as_str()))
@@ -169,11 +186,8 @@ impl Configs {
     }
 
     pub(super) fn set(&mut self, resource: ConfigResource, key: String, value: Option<String>) {
-        if resource.kind == ResourceType::Topic && key == RESTORE_ID {
-            match &value {
-                Some(id) => self.restore_ids.insert(resource.name.clone(), id.clone()),
-                None => self.restore_ids.remove(&resource.name),
-            };
+        if resource.kind == ResourceType::Topic {
+            self.index(&resource.name, &key, value.as_deref());
         }
 
         let overrides = self.resources.entry(resource.clone()).or_default();
@@ -192,10 +206,27 @@ impl Configs {
 
     pub(super) fn remove(&mut self, resource: &ConfigResource) {
         if resource.kind == ResourceType::Topic {
-            self.restore_ids.remove(&resource.name);
+            for key in [RESTORE_ID, MIRROR_ACCESS, MIRROR_SOURCE_TOPICS] {
+                self.index(&resource.name, key, None);
+            }
         }
         if let Some(overrides) = self.resources.remove(resource) {
             self.held_bytes -= resource.bytes_with(&overrides);
+        }
+    }
+
+    fn index(&mut self, topic: &str, key: &str, value: Option<&str>) {
+        match (key, value) {
+            (RESTORE_ID, Some(id)) => _ = self.restore_ids.insert(topic.into(), id.into()),
+            (RESTORE_ID, None) => _ = self.restore_ids.remove(topic),
+            (MIRROR_ACCESS, Some(_)) => _ = self.accesses.insert(topic.into(), Access::of_config(value)),
+            (MIRROR_ACCESS, None) => _ = self.accesses.remove(topic),
+            (MIRROR_SOURCE_TOPICS, Some(names)) => {
+                let names = names.split(',').map(|name| name.trim().into());
+                self.source_topics.insert(topic.into(), Arc::new(names.collect()));
+            }
+            (MIRROR_SOURCE_TOPICS, None) => _ = self.source_topics.remove(topic),
+            _ => {}
         }
     }
 }

@@ -28,7 +28,7 @@ use super::driver::{TestNode, batch, values};
 use super::groups::{code, code_of, commit_of, committed, stable_single_member};
 use super::{bytes, fetch, partitions, produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
-use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use crate::config::topic::restore::{MIRROR_ACCESS, MIRROR_GENERATION, MIRROR_SOURCE_TOPICS, RESTORE_ID};
 use crate::interface::effect::Effect;
 use crate::metadata::tests::driver::{alter_config_request, config};
 use crate::metadata::topic_config;
@@ -289,6 +289,75 @@ fn mirroring_node() -> TestNode {
 fn set_generation(m: &mut TestNode, value: Option<&str>) -> ErrorCode {
     let request = alter_config_request(2, MIRROR_STATE, MIRROR_GENERATION, value);
     code(m.call(1, request).responses[0].error_code)
+}
+
+fn set_config(m: &mut TestNode, topic: &str, key: &str, value: &str) {
+    assert_eq!(m.call(1, alter_config_request(2, topic, key, Some(value))).responses[0].error_code, 0);
+}
+
+fn fetch_orders(m: &mut TestNode) -> ErrorCode {
+    code(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code)
+}
+
+#[test]
+fn clients_read_a_readable_copy_but_change_nothing_in_it() {
+    const DENIED: ErrorCode = ErrorCode::PolicyViolation;
+    let mut m = mirroring_node();
+    set_config(&mut m, "orders", MIRROR_ACCESS, "readable");
+    m.client_id = "test";
+
+    let [metadata, list, trim, grow, commit, produce] = shared_requests(&mut m);
+    assert_eq!([metadata, list, commit, fetch_orders(&mut m)], [ErrorCode::None; 4]);
+    assert_eq!([trim, grow, produce], [DENIED; 3]);
+
+    let topic = WritableTxnMarkerTopic { name: "orders".into(), partition_indexes: vec![0], ..Default::default() };
+    let markers = vec![WritableTxnMarker { topics: vec![topic], ..Default::default() }];
+    let written = m.call(1, WriteTxnMarkersRequest { markers, ..Default::default() });
+    assert_eq!(code(written.markers[0].topics[0].partitions[0].error_code), DENIED);
+    assert_eq!(m.log("orders", 0).end(), Offset::ZERO);
+
+    for late_or_not in ["failed", "readable"] {
+        set_config(&mut m, "orders", MIRROR_ACCESS, late_or_not);
+        assert_eq!(fetch_orders(&mut m), DENIED);
+    }
+
+    publish(&mut m);
+    set_config(&mut m, "orders", MIRROR_ACCESS, "failed");
+    assert_client_sees(&mut m, true);
+}
+
+#[test]
+fn a_mirror_never_overwrites_the_offsets_of_a_group_that_has_moved() {
+    let mut m = mirroring_node();
+    set_config(&mut m, "orders", MIRROR_ACCESS, "readable");
+    let process = m.client_id;
+    let commit_as = |m: &mut TestNode, client_id| {
+        m.client_id = client_id;
+        code_of(&m.request(8, commit_of("readers", 1)))
+    };
+
+    assert_eq!([process, process, "test"].map(|client| commit_as(&mut m, client)), [ErrorCode::None; 3]);
+    m.restart();
+    assert_eq!(commit_as(&mut m, process), ErrorCode::NonEmptyGroup);
+
+    // The group moves back.
+    assert_eq!([MIRROR, process].map(|client| commit_as(&mut m, client)), [ErrorCode::None; 2]);
+}
+
+#[test]
+fn a_topic_of_a_mirrors_source_is_not_created_automatically() {
+    let mut m = mirroring_node();
+    set_config(&mut m, MIRROR_STATE, MIRROR_SOURCE_TOPICS, "orders,refunds");
+    m.client_id = "test";
+    let mut look_up = |name: &str| {
+        let topics = Some(vec![MetadataRequestTopic { name: Some(name.into()), ..Default::default() }]);
+        let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+        code(m.call(12, request).topics[0].error_code)
+    };
+
+    assert_eq!(["orders", "refunds", "other"].map(&mut look_up)[..2], [ErrorCode::PolicyViolation; 2]);
+    let topics = &m.node.image().topics;
+    assert!(topics.by_name("refunds").is_none() && topics.by_name("other").is_some());
 }
 
 #[test]

@@ -27,7 +27,7 @@ use ottla_protocol::wire::UnknownTags;
 pub use self::issued::IssuedIds;
 pub use self::offsets::limit_to_losses;
 pub use self::share_groups::ShareGroups;
-use crate::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use crate::config::topic::restore::{MIRROR_ACCESS, MIRROR_GENERATION, MIRROR_SOURCE_TOPICS, RESTORE_ID};
 use crate::config::{NodeConfig, Owner, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults, topic};
 use crate::metadata::{
     ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, has_chosen_factor, mark_chosen_factor,
@@ -286,6 +286,11 @@ impl Source {
 fn is_restored(config: &ConfigRecord) -> bool {
     // Without its restore id, a partial topic would be published as if it were complete.
     if config.name == RESTORE_ID {
+        return true;
+    }
+
+    // The consumers of a readable copy continue, and the source still has its topics.
+    if config.name == MIRROR_ACCESS || config.name == MIRROR_SOURCE_TOPICS {
         return true;
     }
 

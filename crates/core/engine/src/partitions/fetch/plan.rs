@@ -15,7 +15,7 @@ use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::interface::event::Isolation;
 use crate::interface::input::RequestId;
-use crate::metadata::{Image, locate_for};
+use crate::metadata::Image;
 use crate::primitives::time::Mono;
 use crate::replica::{FollowerPosition, Replica, Replicas};
 
@@ -143,7 +143,11 @@ impl FetchRequester {
 
     /// Validates the request for one partition and returns the partition's current offsets.
     pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
-        let log = locate_for(self.viewer(), view.image, request.topic.to_ref(), request.partition)?;
+        let viewer = self.viewer();
+        let topic = viewer.find(view.image, request.topic.to_ref())?;
+        viewer.check_fetch(view.image, &topic.name)?;
+
+        let log = topic.log(request.partition)?;
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if code == ErrorCode::KafkaStorageError { self.storage_error() } else { code })?;

@@ -22,7 +22,7 @@ use crate::config::{MemoryConfig, TopicConfig};
 use crate::context::Context;
 use crate::interface::effect::{CheckJob, CheckRules};
 use crate::interface::input::{ConnectionId, Request};
-use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal};
+use crate::metadata::{READ_ONLY_COPY, TopicIds, TopicRef, Viewer, is_internal};
 use crate::replica::{Acks, Replicas, TransactionCheck};
 
 /// Kafka lets clients with this id write to internal topics.
@@ -110,6 +110,7 @@ impl Admitter<'_> {
         let image = cx.image;
         let named = TopicIds::PRODUCE.topic(self.pending.version, &topic.name, topic.topic_id);
         let found = self.viewer.find(image, named);
+        let found = found.and_then(|found| self.viewer.check_write(image, &found.name).map(|()| found));
         let is_writable = match (named, found) {
             (_, Ok(found)) => may_write(request, &found.name),
             (TopicRef::Name(name), Err(_)) => may_write(request, name),
@@ -132,7 +133,11 @@ impl Admitter<'_> {
 
             if let Err(code) = result {
                 self.add_slot(located.ok(), Progress::Checking, None);
-                self.pending.reject(self.pending.slots.len() - 1, code, cx);
+                let slot = self.pending.slots.len() - 1;
+                self.pending.reject(slot, code, cx);
+                if code == ErrorCode::PolicyViolation {
+                    self.pending.set_error_message(slot, Some(READ_ONLY_COPY));
+                }
             }
         }
     }

@@ -13,7 +13,7 @@ use ottla_protocol::messages::ListOffsetsRequest;
 use super::Queries;
 use crate::context::Context;
 use crate::interface::input::{Request, RequestId};
-use crate::metadata::{TopicRef, locate};
+use crate::metadata::{TopicRef, Viewer, locate_for};
 use crate::replica::{Replica, Replicas};
 
 /// A ListOffsets request whose lookups have not started.
@@ -37,7 +37,7 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let logs = body.topics.iter().flat_map(|topic| {
-            let locate = |index| locate(cx.image, TopicRef::Name(&topic.name), index).ok();
+            let locate = |index| locate_for(Viewer::Client, cx.image, TopicRef::Name(&topic.name), index).ok();
             topic.partitions.iter().map(|partition| partition.partition_index).filter_map(locate)
         });
         let awaited = logs.filter_map(|log| Some((log, replicas.get(log)?.end_of_unflushed_acks()?))).collect();

@@ -159,6 +159,7 @@ fn plan_deletion(
     cx: &Context<'_>,
 ) -> Result<Action, ErrorCode> {
     let log = locate_for(viewer, cx.image, TopicRef::Name(topic), partition.partition_index)?;
+    viewer.check_write(cx.image, topic)?;
     if let Some(internal) = InternalTopic::by_name(topic, cx.config) {
         return Err(internal.delete_records_error());
     }

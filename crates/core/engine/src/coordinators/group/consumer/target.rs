@@ -4,6 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_common::extension::mirror::Access;
 use ottla_protocol::ids::TopicId;
 
 use super::{Assignor, ConsumerGroup, Context, Member, Settings};
@@ -78,10 +79,10 @@ impl ConsumerGroup {
     }
 }
 
-/// Looks up a topic, unless it is being restored. Members then give up their positions in the topic that it replaces
+/// Looks up a topic, unless it is hidden. Members then give up their positions in the topic that it replaces
 /// (ADR 0028).
 fn assignable<'a>(name: &str, cx: &Context<'a>) -> Option<&'a Arc<Topic>> {
-    if cx.configs.restore_id(name).is_some() {
+    if cx.configs.access(name) == Some(Access::Hidden) {
         return None;
     }
     cx.topics.by_name(name)

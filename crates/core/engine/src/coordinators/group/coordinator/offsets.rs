@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use ottla_common::extension::mirror::MirrorId;
 use ottla_common::extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
@@ -23,7 +24,7 @@ use crate::coordinators::group::offsets::{self, Admission, Offsets, PendingRespo
 use crate::coordinators::group::share::Share;
 use crate::interface::event::Cause;
 use crate::interface::input::Request;
-use crate::metadata::{TopicRef, Viewer, locate};
+use crate::metadata::{TopicIds, TopicRef, Viewer, locate_for};
 
 /// The first OffsetCommit version that supports member epochs (KIP-848).
 const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
@@ -98,6 +99,8 @@ impl Groups<'_> {
         // A restore does not compete with the group's members, because they cannot see its topic yet.
         if !viewer.is_restore() || self.share_group_mut(&body.group_id).is_some() {
             self.check_commit(request.version, body, cx)?;
+        } else if let Viewer::Mirror(mirror) = viewer {
+            self.check_home(mirror, request.version, body, cx)?;
         }
 
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
@@ -133,6 +136,30 @@ impl Groups<'_> {
         self.admit_offsets(id, offsets, records, request, cx)
     }
 
+    /// Rejects a mirror's commit in its readable copies once the group has moved here (ADR 0042). A client without a
+    /// generation is the command that moves the group back, which only members can stop.
+    fn check_home(
+        &self,
+        mirror: MirrorId<'_>,
+        version: i16,
+        body: &OffsetCommitRequest,
+        cx: &Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let Some(group) = self.state.groups.get(body.group_id.as_str()) else { return Ok(()) };
+        let has_commits = mirror.generation.is_some() && group.offsets.has_own_commit_in_copy(cx.image);
+        let may_subscribe = group.members.subscription_filter();
+
+        for topic in &body.topics {
+            let named = TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
+            if let Ok(visible) = Viewer::Client.find(cx.image, named)
+                && (has_commits || may_subscribe(&visible.name))
+            {
+                return Err(ErrorCode::NonEmptyGroup);
+            }
+        }
+        Ok(())
+    }
+
     fn check_commit(&mut self, version: i16, body: &OffsetCommitRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {
         match self.state.groups.get_mut(body.group_id.as_str()) {
             Some(group) => group.members.check_commit(version, body, cx),
@@ -165,7 +192,7 @@ pub(super) fn delete(
         let is_subscribed = may_subscribe(&topic.name);
         let partitions = topic.partitions.iter().map(|partition| {
             let index = partition.partition_index;
-            let is_known = locate(cx.image, TopicRef::Name(&topic.name), index).is_ok();
+            let is_known = locate_for(Viewer::Client, cx.image, TopicRef::Name(&topic.name), index).is_ok();
             let code = match (is_known, is_subscribed) {
                 (false, _) => ErrorCode::UnknownTopicOrPartition,
                 (true, true) => ErrorCode::GroupSubscribedToTopic,

@@ -24,7 +24,7 @@ use crate::coordinators::group::offsets::{self, Admission, PendingResponse};
 use crate::coordinators::shard::{Write, WriteKind};
 use crate::interface::event::Cause;
 use crate::interface::input::{Request, RequestId};
-use crate::metadata::{Image, TopicIds, Viewer, locate};
+use crate::metadata::{Image, TopicIds, Viewer, locate_for};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 
 /// From this TxnOffsetCommit version on, the group coordinator adds the group's `__consumer_offsets` partition to the
@@ -197,7 +197,7 @@ fn unverified_response(
     for topic in &mut response.topics {
         let id = TopicIds::TXN_OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
         for partition in &mut topic.partitions {
-            if let Err(unknown) = locate(image, id, partition.partition_index) {
+            if let Err(unknown) = locate_for(Viewer::Client, image, id, partition.partition_index) {
                 partition.error_code = unknown.code();
             }
         }

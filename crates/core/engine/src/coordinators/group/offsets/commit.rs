@@ -6,6 +6,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::OWN_COMMIT_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Timestamp;
@@ -51,6 +52,7 @@ pub fn admit(
     let mut rejections = Vec::new();
     for topic in &request.topics {
         let found = viewer.find(image, TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id));
+        let is_own_in_copy = found.is_ok_and(|found| viewer.check_write(image, &found.name).is_err());
         let to_record = |partition: &OffsetCommitRequestPartition| -> Result<GroupRecord, ErrorCode> {
             let found = found?;
             let located = found.log(partition.partition_index)?;
@@ -67,7 +69,7 @@ pub fn admit(
             };
 
             let known_loss = found.partition(located.partition).map(|it| it.losses.latest()).unwrap_or_default();
-            let value = OffsetCommitValue {
+            let mut value = OffsetCommitValue {
                 offset: partition.committed_offset,
                 // Drop the leader epoch if there is an expiry timestamp, since no record version stores both. Nothing
                 // is lost, because no request version has both a retention time and a leader epoch.
@@ -78,6 +80,9 @@ pub fn admit(
                 topic_id: if expire_timestamp == -1 { located.topic_id } else { Default::default() },
                 unknown_tagged_fields: known_loss.to_fields(),
             };
+            if is_own_in_copy {
+                OWN_COMMIT_TAG.mark(&mut value.unknown_tagged_fields);
+            }
             Ok(GroupRecord::OffsetCommit(key, Some(value)))
         };
 

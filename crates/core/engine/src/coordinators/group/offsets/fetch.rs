@@ -188,7 +188,11 @@ fn topics(
     match &group.topics {
         Some(topics) => topics.iter().map(|topic| topic_response(topic, version, image, offsets)).collect(),
         None => {
-            offsets.iter().filter_map(|(name, _)| all_topic_offsets(name, version, image, offsets, metadata)).collect()
+            // A group that still lives in a mirror's source would look like a stopped one here, whose lag grows.
+            let has_moved = offsets.has_own_commit_in_copy(image);
+            let names = offsets.iter().map(|(name, _)| name);
+            let shown = names.filter(|name| has_moved || image.configs.access(name).is_none());
+            shown.filter_map(|name| all_topic_offsets(name, version, image, offsets, metadata)).collect()
         }
     }
 }

@@ -15,6 +15,7 @@ use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_common::extension::loss::KnownLoss;
+use ottla_common::extension::tags::OWN_COMMIT_TAG;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
@@ -24,6 +25,8 @@ pub use commit::{Admission, PendingResponse, admit};
 pub use expiry::{DueOffset, Retention};
 pub use fetch::fetch_response;
 pub use uncommitted::TopicNames;
+
+use crate::metadata::Image;
 
 /// The committed offset of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +50,8 @@ pub struct Committed {
     pub uncommitted_topics: TopicNames,
     /// The partition's latest loss at the time of the commit.
     pub known_loss: KnownLoss,
+    /// Whether a client has committed it while the topic was a mirror's copy.
+    pub is_own_in_copy: bool,
 }
 
 impl Committed {
@@ -54,6 +59,7 @@ impl Committed {
         Self {
             uncommitted_topics: TopicNames::read(&value),
             known_loss: KnownLoss::of_commit(&value),
+            is_own_in_copy: OWN_COMMIT_TAG.is_in(&value.unknown_tagged_fields),
             offset: Offset::new(value.offset),
             leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
             metadata: value.metadata,
@@ -243,6 +249,18 @@ impl Offsets {
         let all = self.committed.values().flat_map(OrdMap::values);
         let names = all.flat_map(|committed| committed.uncommitted_topics.iter());
         names.filter(|name| self.of_topic(name).is_none()).collect()
+    }
+
+    /// Returns whether the group has moved here from a mirror's source: a client has committed an offset in a topic that
+    /// is still a copy, or is about to.
+    pub(crate) fn has_own_commit_in_copy(&self, image: &Image) -> bool {
+        if !image.configs.has_hidden_topics() {
+            return false;
+        }
+
+        let topics = self.committed.iter().chain(self.pending.values().flatten());
+        let mut copies = topics.filter(|(topic, _)| image.configs.access(topic).is_some());
+        copies.any(|(_, partitions)| partitions.values().any(|committed| committed.is_own_in_copy))
     }
 
     /// Returns whether there are neither committed nor pending offsets.
