@@ -11,11 +11,13 @@ use crate::error::Result;
 use crate::metadata::{Configs, TopicConfigs};
 use crate::settings::Settings;
 
+const TOMBSTONE_RETENTION: &str = "delete.retention.ms";
+
 /// The configs that decide which records a topic accepts and keeps. A different default of the destination must not
 /// change that, so their values are copied even if they are only defaults of the source.
 const COMPARED_BY_VALUE: [&str; 10] = [
     "cleanup.policy",
-    "delete.retention.ms",
+    TOMBSTONE_RETENTION,
     "max.compaction.lag.ms",
     "max.message.bytes",
     "message.timestamp.after.max.ms",
@@ -36,6 +38,9 @@ const OF_THE_SOURCE: [&str; 7] = [
     "redpanda.",
     "ottla.",
 ];
+
+/// A hundred years. A larger value could overflow when a cleaner adds it to the time.
+const FOREVER_MS: i64 = 100 * 365 * 86_400_000;
 
 /// What the destination gives a new topic.
 #[derive(Debug, Clone)]
@@ -82,6 +87,13 @@ impl Defaults {
             }
         }
 
+        // Redpanda's default is -1, which means never.
+        if let Some(retention_ms) = translation.configs.get_mut(TOMBSTONE_RETENTION)
+            && retention_ms.starts_with('-')
+        {
+            *retention_ms = FOREVER_MS.to_string();
+        }
+
         translation.configs.extend(settings.configs.clone());
         translation
     }
@@ -111,13 +123,11 @@ pub(crate) fn changes(old: &Configs, new: &Configs) -> ConfigChanges {
     removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect()
 }
 
-/// Returns for how many ms the source keeps a tombstone or a transaction marker that compaction could remove.
+/// Returns after how many ms the source's compaction removes a tombstone or a transaction marker, if it ever does.
 pub(crate) fn tombstone_retention_ms(source: &TopicConfigs) -> Option<i64> {
-    source.effective.get("delete.retention.ms")?.parse().ok()
-}
-
-pub(crate) fn is_compacted(source: &TopicConfigs) -> bool {
-    source.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"))
+    let is_compacted = source.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("compact"));
+    let retention_ms = source.effective.get(TOMBSTONE_RETENTION)?.parse().ok()?;
+    (is_compacted && retention_ms >= 0).then_some(retention_ms)
 }
 
 /// Returns whether retention or compaction would remove records from a copy that the source keeps. Only the operator's
@@ -186,6 +196,22 @@ mod tests {
         let defaults = Defaults { replication_factor: 3, configs: limits("1") };
         let source = TopicConfigs { effective, ..TopicConfigs::default() };
         assert_eq!(defaults.translate(&source, &Settings::default()).configs, limits("9"));
+    }
+
+    #[test]
+    fn only_a_compacted_topic_with_a_limit_loses_its_tombstones() {
+        let topic = |policy, ms| {
+            let effective = configs(&[("cleanup.policy", policy), (TOMBSTONE_RETENTION, ms)]);
+            TopicConfigs { effective, ..TopicConfigs::default() }
+        };
+
+        assert_eq!(tombstone_retention_ms(&topic("compact,delete", "100")), Some(100));
+        assert_eq!(tombstone_retention_ms(&topic("delete", "100")), None);
+        assert_eq!(tombstone_retention_ms(&topic("compact", "-1")), None);
+
+        let defaults = Defaults { replication_factor: 3, configs: Configs::new() };
+        let copy = defaults.translate(&topic("compact", "-1"), &Settings::default()).configs;
+        assert_eq!(copy[TOMBSTONE_RETENTION], FOREVER_MS.to_string());
     }
 
     #[test]

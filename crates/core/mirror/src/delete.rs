@@ -2,21 +2,29 @@
 
 use std::sync::Arc;
 
+use ottla_text::abbreviate;
+use ottla_text::shell::Command;
+
+use crate::client::Client;
 use crate::environment::Environment;
-use crate::error::Result;
+use crate::error::{Error, Result};
+use crate::homes::find_residents;
 use crate::metadata::id_of;
 use crate::seal::seal_and_publish;
-use crate::state::Phase;
+use crate::state::{Phase, State};
 use crate::state_topic::{Reader, Writer};
 
 /// Returns the topics that [`delete`] would delete.
 ///
 /// # Errors
-/// The mirror does not exist, or the metadata cannot be read.
+/// The mirror does not exist, groups read its copies, or the metadata cannot be read.
 pub async fn hidden_topics(env: &dyn Environment, name: &str) -> Result<Vec<Arc<str>>> {
     let reader = Reader::new(env, name);
-    if reader.state().await?.phase == Phase::Promoted {
-        return Ok(Vec::new());
+    let state = reader.state().await?;
+    match state.phase {
+        Phase::Promoted => return Ok(Vec::new()),
+        Phase::Copying => check_is_unread(env, name, &state).await?,
+        Phase::Promoting | Phase::Deleting => {}
     }
 
     let copies = reader.client.retry(async || reader.copies().await).await?;
@@ -52,4 +60,18 @@ pub async fn delete(env: &dyn Environment, name: &str) -> Result<()> {
         client.retry(async || client.side.own(client.admin.delete_topics_by_id(&ids).await)).await?;
     }
     Ok(())
+}
+
+/// The groups that have moved would lose their offsets with the copies.
+async fn check_is_unread(env: &dyn Environment, name: &str, state: &State) -> Result<()> {
+    let destination = Client::destination(env);
+    let residents = destination.retry(async || find_residents(&destination, state).await).await?;
+    let Some(first) = residents.keys().next() else { return Ok(()) };
+
+    Err(Error::blocked(format!(
+        "these groups read the copies: {}. Stop each, and move it back with `{} --back` and the source's flags, or \
+         delete it with `ottla group delete`",
+        abbreviate(&Vec::from_iter(residents.keys())),
+        Command::new("mirror move").arg(name).arg(first)
+    )))
 }

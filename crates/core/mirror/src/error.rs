@@ -11,7 +11,8 @@ use ottla_text::shell::Command;
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// One of the two clusters.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Side {
     /// The cluster that is read.
     Source,

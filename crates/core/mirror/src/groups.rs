@@ -16,6 +16,7 @@ use ottla_text::abbreviate;
 
 use crate::client::{Client, Results, all, only};
 use crate::error::{Error, Result};
+use crate::homes::{Resident, Residents};
 use crate::metadata::{Lookups as _, Metadata, id_of};
 use crate::state::State;
 
@@ -30,6 +31,8 @@ pub(crate) struct Snapshot {
     pub(crate) read_at: Timestamp,
     /// The groups that have offsets in the mirror's topics, with only those offsets.
     pub(crate) groups: BTreeMap<String, (GroupListing, Commits)>,
+    /// Those of them that also have offsets in other topics, each with the first of these.
+    pub(crate) straddling: BTreeMap<String, Arc<str>>,
     /// The source's metadata, with only the mirror's topics.
     pub(crate) metadata: Arc<Metadata>,
     pub(crate) ends: BTreeMap<TopicPartition, Offset>,
@@ -44,10 +47,16 @@ impl Snapshot {
         listed.retain(|group| state.settings.selects_group(&group.id));
 
         let mut groups = BTreeMap::new();
+        let mut straddling = BTreeMap::new();
         for (group, commits) in read_positions(source, listed, require_stable).await {
             // The transactions of other applications must not hold up the mirror.
             let wanted = commits.and_then(|mut commits| {
-                commits.retain(|partition, _| earlier.topic(&partition.topic).is_none_or(|topic| state.covers(topic)));
+                let is_left_out = |name: &str| earlier.topic(name).is_some_and(|topic| !state.covers(topic));
+                if let Some(other) = commits.keys().find(|partition| is_left_out(&partition.topic)) {
+                    straddling.insert(group.id.clone(), Arc::clone(&other.topic));
+                }
+
+                commits.retain(|partition, _| !is_left_out(&partition.topic));
                 all(commits)
             });
             let commits = wanted.map_err(|error| of_group(error, &group.id))?;
@@ -68,7 +77,8 @@ impl Snapshot {
         }
 
         groups.retain(|_, (_, commits)| !commits.is_empty());
-        Ok(Self { read_at, groups, metadata, ends })
+        straddling.retain(|id, _| groups.contains_key(id));
+        Ok(Self { read_at, groups, straddling, metadata, ends })
     }
 
     pub(crate) fn topic_ids(&self) -> impl Iterator<Item = (&Arc<str>, TopicId)> {
@@ -129,14 +139,15 @@ impl GroupCopier {
         self.pending.take_if(|snapshot| !snapshot.topic_ids().all(is_copied));
         let Some(Snapshot { ends, .. }) = &self.pending else { return Arrival::Pending };
 
-        if !ends.iter().all(|(partition, end)| state.partition(partition).is_some_and(|copy| copy.end >= *end)) {
+        if !ends.iter().all(|(partition, end)| state.partition(partition).is_some_and(|copy| copy.reach() >= *end)) {
             return Arrival::Pending;
         }
 
         let stable = destination.stable_offsets(copies, &Vec::from_iter(ends.keys().cloned())).await;
         let Ok(stable) = all(stable) else { return Arrival::Pending };
 
-        let open = stable.into_iter().filter(|(partition, offset)| *offset < ends[partition]);
+        let open =
+            stable.into_iter().filter(|(partition, offset)| *offset < in_copy(state, partition, ends[partition]));
         let topics = BTreeSet::from_iter(open.map(|(partition, _)| partition.topic));
         if topics.is_empty() {
             return Arrival::Complete;
@@ -157,13 +168,32 @@ impl GroupCopier {
     }
 
     /// Commits the waiting snapshot, whose records must have arrived. One group's error does not stop the others.
+    /// Returns the topics whose groups all have their offsets now.
     pub(crate) async fn commit(
         &mut self,
         destination: &Client<'_>,
         copies: &Arc<Metadata>,
         state: &mut State,
-    ) -> Result<()> {
-        let Some(snapshot) = self.pending.take() else { return Ok(()) };
+        residents: &Residents,
+    ) -> Result<BTreeSet<Arc<str>>> {
+        let Some(mut snapshot) = self.pending.take() else { return Ok(BTreeSet::new()) };
+        state.split_groups.clear();
+
+        for (id, (group, commits)) in &mut snapshot.groups {
+            for (partition, commit) in &mut *commits {
+                commit.offset = in_copy(state, partition, commit.offset);
+            }
+
+            if let Some(resident) = residents.get(id) {
+                if is_split(group, commits, resident) {
+                    state.split_groups.insert(id.clone());
+                }
+
+                // It cannot have offsets of its own in a hidden copy. After a move back, all must be committed again.
+                commits.retain(|partition, _| state.topics.get(&partition.topic).is_some_and(|it| !it.is_exposed));
+            }
+        }
+
         if destination.uptime() >= self.committed_since + RECOMMIT_INTERVAL {
             self.committed.clear();
             self.committed_since = destination.uptime();
@@ -171,7 +201,7 @@ impl GroupCopier {
 
         let mut changed = BTreeMap::new();
         for (id, (group, commits)) in &snapshot.groups {
-            if self.committed.get(id) != Some(commits) {
+            if !commits.is_empty() && self.committed.get(id) != Some(commits) {
                 changed.insert(id.as_str(), (kind_of(group), commits));
             }
         }
@@ -187,10 +217,37 @@ impl GroupCopier {
             return Err(error);
         }
 
+        self.committed.retain(|id, _| !residents.contains_key(id));
         state.set_groups(snapshot.groups.into_keys().collect());
+        state.straddling_groups = snapshot.straddling;
         state.groups_read_at = Some(snapshot.read_at);
-        Ok(())
+        Ok(snapshot.metadata.topics.iter().map(|topic| Arc::clone(&topic.name)).collect())
     }
+}
+
+/// Returns whether a group that has moved is active in the source too, where it has `commits`.
+fn is_split(in_source: &GroupListing, commits: &Commits, resident: &Resident) -> bool {
+    let is_ahead = |(partition, commit): (_, &Commit)| {
+        resident.commits.get(partition).is_some_and(|own| own.offset < commit.offset)
+    };
+    !is_idle(in_source) || commits.iter().any(is_ahead)
+}
+
+/// Moves an offset in a gap at the end of the source's log back to the end of the copy, which is the same position.
+pub(crate) fn in_copy(state: &State, partition: &TopicPartition, offset: Offset) -> Offset {
+    state.partition(partition).filter(|copy| offset <= copy.reach()).map_or(offset, |copy| offset.min(copy.end))
+}
+
+/// Returns a warning about the groups that also read topics which stay in the source.
+pub(crate) fn describe_straddling(groups: &BTreeMap<String, Arc<str>>) -> Option<String> {
+    let groups = Vec::from_iter(groups.iter().map(|(id, topic)| format!("{id} (reads {topic})")));
+    let advice = "these groups also read topics that the mirror leaves out, so select those before they move";
+    (!groups.is_empty()).then(|| format!("{advice}: {}", abbreviate(&groups)))
+}
+
+/// Returns whether a group has no members, as far as its listing tells. That has no state before Kafka 2.6.
+pub(crate) fn is_idle(group: &GroupListing) -> bool {
+    group.state.as_ref().is_none_or(|state| ["Empty", "Dead"].iter().any(|idle| state.eq_ignore_ascii_case(idle)))
 }
 
 /// Lists the groups that the client may describe. Fails unless every broker responds.
@@ -200,15 +257,15 @@ pub(crate) async fn list_groups(client: &Client<'_>) -> Result<Vec<GroupListing>
 }
 
 pub(crate) async fn has_members(client: &Client<'_>, group: &GroupListing) -> Result<bool> {
-    if let Some(state) = &group.state {
-        return Ok(!["Empty", "Dead"].iter().any(|idle| state.eq_ignore_ascii_case(idle)));
+    if group.state.is_some() {
+        return Ok(!is_idle(group));
     }
 
     let described = client.side.own(only(client.admin.describe_groups([group.id.clone()]).await))?;
     Ok(!described.members.is_empty())
 }
 
-fn kind_of(group: &GroupListing) -> GroupKind {
+pub(crate) fn kind_of(group: &GroupListing) -> GroupKind {
     if group.group_type.eq_ignore_ascii_case("share") { GroupKind::Share } else { GroupKind::Committing }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::slice;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use ottla_client_core::TopicPartition;
@@ -12,10 +13,14 @@ use ottla_protocol::records::{
     BatchError, BatchView, MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches, foreign_producer,
 };
 
-use crate::client::{Client, FetchLimits, all, only};
+use crate::client::{Client, FetchLimits, RETRY_BACKOFF, all, only};
 use crate::error::{Error, Result};
 use crate::metadata::Metadata;
 
+/// How long a leader may be unaware of its successor. That is twice the default `broker.session.timeout.ms`.
+const STALE_LEADER_TIME: Duration = Duration::from_secs(18);
+/// After this many empty responses in a row, the rest of a log may be a gap.
+const MAX_EMPTY_FETCHES: u32 = 3;
 const LIMITS: FetchLimits = FetchLimits { max_bytes: 1 << 20, partition_max_bytes: 1 << 20 };
 
 /// Everything about a record that a consumer can observe, except the leader epoch.
@@ -51,6 +56,7 @@ pub(crate) struct LogReader<'a> {
     /// The fetched batches that are not decoded yet.
     fetched: Bytes,
     entries: VecDeque<Entry>,
+    empty_fetches: u32,
 }
 
 impl<'a> LogReader<'a> {
@@ -79,6 +85,7 @@ impl<'a> LogReader<'a> {
             next: starts[partition],
             fetched: Bytes::new(),
             entries: VecDeque::new(),
+            empty_fetches: 0,
         });
         Ok(readers.collect())
     }
@@ -92,6 +99,17 @@ impl<'a> LogReader<'a> {
         };
         self.end = client.retry(read).await?;
         Ok(())
+    }
+
+    /// Waits until the log has `offset`, and returns whether it does. A former leader that is cut off from its cluster
+    /// still reports its old end, so one lookup proves nothing.
+    pub(crate) async fn await_end_after(&mut self, offset: Offset) -> Result<bool> {
+        let deadline = self.client.uptime() + STALE_LEADER_TIME;
+        while self.end <= offset && self.client.uptime() < deadline {
+            self.client.sleep(RETRY_BACKOFF).await;
+            self.refresh().await?;
+        }
+        Ok(offset < self.end)
     }
 
     /// Reads until there is an entry, or the log ends.
@@ -140,6 +158,11 @@ impl<'a> LogReader<'a> {
         match self.client.fetch_at(&self.metadata, &self.partition, self.next, LIMITS).await {
             Ok(fetched) if !fetched.records.is_empty() => {
                 self.fetched = fetched.records;
+                self.empty_fetches = 0;
+                Ok(())
+            }
+            Ok(fetched) if self.is_in_last_gap(fetched.high_watermark).await? => {
+                self.next = self.end;
                 Ok(())
             }
             Err(error) if !error.is_retriable() && error.code() != Some(ErrorCode::OffsetOutOfRange) => Err(error),
@@ -152,6 +175,15 @@ impl<'a> LogReader<'a> {
                 Err(result.err().unwrap_or(self.client.side.error(ErrorCode::OffsetNotAvailable)))
             }
         }
+    }
+
+    /// Counts an empty response, and returns whether the log has no further record before `end`.
+    async fn is_in_last_gap(&mut self, high_watermark: Offset) -> Result<bool> {
+        self.empty_fetches += 1;
+        if self.empty_fetches < MAX_EMPTY_FETCHES || high_watermark < self.end {
+            return Ok(false);
+        }
+        self.client.confirms_gap(&self.metadata, &self.partition, self.next).await
     }
 
     /// Decodes the next fetched batch. Returns `false` if there is no complete one.

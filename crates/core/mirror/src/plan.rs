@@ -11,17 +11,17 @@ use ottla_text::{abbreviate, matches_glob};
 use serde::Serialize;
 
 use crate::client::{CONCURRENT_REQUESTS, Client, FetchLimits, all};
-use crate::configs::{Defaults, is_compacted, keeps_less, new_topic, tombstone_retention_ms};
+use crate::configs::{Defaults, keeps_less, new_topic, tombstone_retention_ms};
 use crate::environment::Environment;
 use crate::error::{Error, Result};
-use crate::groups::Snapshot;
+use crate::groups::{Snapshot, describe_straddling};
 use crate::metadata::{Configs, Lookups as _, Metadata, TopicConfigs};
 use crate::settings::Settings;
 use crate::state::{Failure, State, TopicState};
 use crate::state_topic::Reader;
 
-pub(crate) const NAME_IS_TAKEN: &str = "the destination has a topic with this name, which another mirror may hide; leave it out with --exclude-topic, or \
-     delete that topic";
+pub(crate) const NAME_IS_TAKEN: &str = "the destination has a topic with this name, which another mirror may hide or may have promoted; leave it out \
+     with --exclude-topic";
 
 /// A first copy or an outage can easily take longer than this, in ms.
 const SHORT_TOMBSTONE_RETENTION_MS: i64 = 3_600_000;
@@ -135,7 +135,10 @@ pub async fn plan(env: &dyn Environment, name: &str, settings: &Settings) -> Res
     check_records(&mut plan, &source, &metadata).await;
 
     match source.retry(async || Snapshot::read(&source, &state, false).await).await {
-        Ok(snapshot) => plan.groups = snapshot.groups.into_keys().collect(),
+        Ok(snapshot) => {
+            plan.warnings.extend(describe_straddling(&snapshot.straddling));
+            plan.groups = snapshot.groups.into_keys().collect();
+        }
         Err(error) => plan.blockers.push(format!("cannot read the offsets of groups: {error}")),
     }
 
@@ -231,7 +234,7 @@ async fn check_configs(
             }
         };
 
-        if is_compacted(&described) && tombstone_retention_ms(&described) < Some(SHORT_TOMBSTONE_RETENTION_MS) {
+        if tombstone_retention_ms(&described).is_some_and(|ms| ms < SHORT_TOMBSTONE_RETENTION_MS) {
             short_lived.push(Arc::clone(&name));
         }
 

@@ -17,7 +17,9 @@ use crate::copier::Copier;
 use crate::environment::Environment;
 use crate::error::{Error, Result};
 use crate::groups::{Snapshot, has_members};
+use crate::homes::{find_old_readers, find_residents};
 use crate::metadata::{Lookups as _, Metadata, id_of};
+use crate::reserved::release_promoted;
 use crate::seal::seal_and_publish;
 use crate::state::{Phase, State};
 use crate::state_topic::{Reader, Writer};
@@ -59,6 +61,9 @@ pub async fn await_standstill(
     let after = read_stable(&source, &state).await?;
 
     let mut reasons = Vec::from_iter(failures(&state).map(|problem| problem.to_string()));
+    let destination = Client::destination(env);
+    let residents = destination.retry(async || find_residents(&destination, &state).await).await?;
+    reasons.extend(find_old_readers(&state, &residents).into_values());
     reasons.extend(changes(&before, &after));
     reasons.extend(open_transactions(&source, &after).await?);
     if !ignores_members {
@@ -134,7 +139,8 @@ async fn complete(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
     let client = copier.writer.client().clone();
     let commit = async || {
         copier.groups.set_final(expected.clone());
-        copier.groups.commit(&client, &copier.writer.reader.copies().await?, &mut copier.state).await
+        let residents = copier.find_residents().await?;
+        copier.groups.commit(&client, &copier.writer.reader.copies().await?, &mut copier.state, &residents).await
     };
     client.retry(commit).await?;
 
@@ -150,6 +156,7 @@ async fn catch_up(copier: &mut Copier<'_>, expected: &Snapshot) -> Result<()> {
     let mut last_progress = (0, client.uptime());
     loop {
         copier.trim_soon();
+        copier.pad_gaps();
         copier.copy_records().await?;
 
         let failed = Vec::from_iter(failures(&copier.state).map(|problem| problem.to_string()));
@@ -187,6 +194,7 @@ async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
     match state.phase {
         Phase::Promoting | Phase::Promoted => {
             aborted_transactions = seal_and_publish(&writer, &state).await?;
+            writer.retry(async || release_promoted(&writer, &state).await).await?;
 
             state.phase = Phase::Promoted;
             writer.save(&mut state).await?;

@@ -32,6 +32,8 @@ pub struct Settings {
     pub throttle_bytes_per_second: Option<u64>,
     /// Whether the schemas are copied too.
     pub copies_schemas: bool,
+    /// Whether consumers can read the copies before the promotion. A copy that is readable stays so.
+    pub is_readable: bool,
 }
 
 impl Settings {

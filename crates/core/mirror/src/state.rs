@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_common::extension::mirror::Access;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_text::shell::Command;
 use serde::{Deserialize, Serialize};
@@ -53,6 +54,12 @@ pub(crate) struct State {
     pub(crate) groups_read_at: Option<Timestamp>,
     /// The groups that have older offsets in the copy, but that the source no longer shows or the settings exclude.
     pub(crate) stale_groups: BTreeSet<String>,
+    /// The groups that have members or commits of their own in the copies.
+    pub(crate) moved_groups: BTreeSet<String>,
+    /// Those of them that have members in the source too, or later offsets there.
+    pub(crate) split_groups: BTreeSet<String>,
+    /// The groups that also have offsets in topics which the mirror leaves out, each with the first of those.
+    pub(crate) straddling_groups: BTreeMap<String, Arc<str>>,
     /// The topics whose open transactions keep newer offsets from being committed.
     pub(crate) open_transactions: Vec<Arc<str>>,
     /// How many offsets per second the lag has recently shrunk by.
@@ -73,10 +80,14 @@ pub(crate) struct TopicState {
     pub(crate) began_at: Timestamp,
     /// The configs that the mirror has set. Those of the operator stay as they are.
     pub(crate) configs: Configs,
-    /// The lowest `delete.retention.ms` that the source has had since the copy began.
+    /// The lowest `delete.retention.ms` that the source has had while it compacted the topic, since the copy began.
     pub(crate) tombstone_retention_ms: Option<i64>,
     /// Once set, nothing more is copied.
     pub(crate) failure: Option<Failure>,
+    /// Whether clients may have been able to read the copy. This is saved before they can.
+    pub(crate) is_exposed: bool,
+    /// Whether that was true of an earlier copy, whose readers may still have their positions.
+    pub(crate) replaces_exposed: bool,
     pub(crate) partitions: Vec<PartitionState>,
 }
 
@@ -103,6 +114,9 @@ pub(crate) struct PartitionState {
     pub(crate) first_source_start: Option<Offset>,
     /// The number of later offsets that the source has deleted before they were copied.
     pub(crate) overtaken_offsets: u64,
+    /// A high watermark before which the source returns no record from `end` on. Unlike Kafka, Redpanda does not keep
+    /// the last batch of a log.
+    pub(crate) empty_until: Option<Offset>,
 }
 
 /// Why a copy no longer matches its source, and has to be made again.
@@ -183,6 +197,14 @@ impl State {
 }
 
 impl TopicState {
+    pub(crate) const fn access(&self) -> Access {
+        match (self.is_exposed, &self.failure) {
+            (false, _) => Access::Hidden,
+            (true, None) => Access::Readable,
+            (true, Some(_)) => Access::Failed,
+        }
+    }
+
     /// Returns whether the source's topic, which has this id now, is known not to be the one that was copied.
     pub(crate) fn has_other_source(&self, id: TopicId) -> bool {
         !self.source_id.is_zero() && !id.is_zero() && self.source_id != id
@@ -192,7 +214,12 @@ impl TopicState {
 impl PartitionState {
     /// Returns the number of offsets that the copy lacks.
     pub(crate) fn lag(&self) -> Option<u64> {
-        Some(self.source_end?.distance_from(self.end.max(self.source_start)))
+        Some(self.source_end?.distance_from(self.reach().max(self.source_start)))
+    }
+
+    /// Returns the offset before which the copy has every record.
+    pub(crate) fn reach(&self) -> Offset {
+        self.end.max(self.empty_until.unwrap_or_default())
     }
 
     pub(crate) fn advance_to(&mut self, end: Offset) {

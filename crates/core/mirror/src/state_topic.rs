@@ -30,7 +30,7 @@ const RANDOM_BITS: u32 = 20;
 const RECORDS_PER_TRIM: i64 = 100;
 /// The version of the state's format. Raise it with every new field, also in [`Settings`], because an earlier release
 /// would drop that field when it saves the state.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// Reads the state topic of a mirror, without disturbing its process.
 pub(crate) struct Reader<'a> {

@@ -3,10 +3,13 @@
 use std::fmt;
 use std::sync::Arc;
 
-use ottla_common::extension::mirror::{MAX_SILENCE_MS, MirrorReport};
+use ottla_common::extension::mirror::{Access, MAX_SILENCE_MS, MirrorReport};
 use ottla_protocol::ids::{Timestamp, TopicId};
+use ottla_text::abbreviate;
 use serde::Serialize;
 
+use crate::error::Side;
+use crate::groups::describe_straddling;
 use crate::settings::Settings;
 use crate::state::{Failure, PartitionState, Phase, State, TopicState};
 
@@ -38,6 +41,8 @@ pub struct Status {
     pub topics: Vec<TopicStatus>,
     /// The number of groups whose offsets have been copied.
     pub groups: usize,
+    /// Where those groups are, and any that only the destination has.
+    pub homes: Vec<GroupStatus>,
     /// When those offsets were read from the source.
     pub groups_read_at: Option<Timestamp>,
     /// The groups that have older offsets in the copy, but that the source no longer shows or the settings exclude.
@@ -68,6 +73,23 @@ pub struct TopicStatus {
     pub overtaken: u64,
     /// Why the copy no longer matches the source.
     pub failure: Option<Failure>,
+    /// What clients can do with the copy.
+    pub access: Access,
+    /// The number of offsets at the ends of its partitions for which the source returns no record.
+    pub empty: u64,
+}
+
+/// A group that reads the mirror's topics.
+#[derive(Debug, Clone, Serialize)]
+pub struct GroupStatus {
+    /// The group id.
+    pub id: String,
+    /// The cluster whose offsets count.
+    pub home: Side,
+    /// Whether it has moved, but has members or later offsets in the source.
+    pub is_on_both_sides: bool,
+    /// A topic that it also reads, and that the mirror leaves out.
+    pub outside_topic: Option<Arc<str>>,
 }
 
 /// Something that keeps the copy from becoming complete.
@@ -110,12 +132,20 @@ impl Status {
             remaining_seconds,
             topics,
             groups: state.groups.len(),
+            homes: state.groups.union(&state.moved_groups).map(|id| GroupStatus::of(id, state)).collect(),
             groups_read_at: state.groups_read_at,
             stale_groups: state.stale_groups.iter().cloned().collect(),
             open_transactions: state.open_transactions.clone(),
-            problems: failures(state).chain(obstacles).collect(),
+            problems: failures(state).chain(obstacles).chain(split_groups(state)).collect(),
             settings: state.settings.clone(),
         }
+    }
+
+    /// Returns a warning about the groups that also read topics which the mirror leaves out.
+    #[must_use]
+    pub fn straddling_warning(&self) -> Option<String> {
+        let groups = self.homes.iter().filter_map(|group| Some((group.id.clone(), group.outside_topic.clone()?)));
+        describe_straddling(&groups.collect())
     }
 
     pub(crate) fn to_report(&self) -> MirrorReport {
@@ -143,6 +173,19 @@ impl TopicStatus {
             lag: partitions().map(PartitionState::lag).sum(),
             overtaken: partitions().map(|partition| partition.overtaken_offsets).sum(),
             failure: topic.failure.clone(),
+            access: topic.access(),
+            empty: partitions().map(|partition| partition.reach().distance_from(partition.end)).sum(),
+        }
+    }
+}
+
+impl GroupStatus {
+    fn of(id: &str, state: &State) -> Self {
+        Self {
+            id: id.to_owned(),
+            home: if state.moved_groups.contains(id) { Side::Destination } else { Side::Source },
+            is_on_both_sides: state.split_groups.contains(id),
+            outside_topic: state.straddling_groups.get(id).cloned(),
         }
     }
 }
@@ -159,4 +202,17 @@ impl fmt::Display for Problem {
 pub(crate) fn failures(state: &State) -> impl Iterator<Item = Problem> {
     let failed = state.topics.iter().filter_map(|(name, topic)| Some((name, topic.failure.clone()?)));
     failed.map(|(name, failure)| Problem::Failed { topic: Arc::clone(name), failure })
+}
+
+fn split_groups(state: &State) -> Option<Problem> {
+    if state.split_groups.is_empty() {
+        return None;
+    }
+
+    let reason = format!(
+        "these groups are active on both sides, and so process records twice: {}. Stop each on both, and choose its \
+         side with `ottla mirror move`",
+        abbreviate(&Vec::from_iter(&state.split_groups))
+    );
+    Some(Problem::Obstacle { reason })
 }

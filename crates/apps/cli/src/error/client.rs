@@ -33,6 +33,9 @@ impl From<ClientError> for Error {
 
         match (error.connection_error(), exit) {
             (Some(_), _) => converted.hint(DOCTOR_HINT),
+            (None, _) if error.produce_error() == Some(ProduceError::Request(ErrorCode::PolicyViolation)) => {
+                converted.hint("the topic still belongs to the source of a mirror; see `ottla mirror status`")
+            }
             (None, Exit::TimedOut) => converted.hint(TIMEOUT_HINT),
             (None, Exit::NotAuthorized) if error.code() != Some(ErrorCode::PolicyViolation) => converted.hint(ACL_HINT),
             (None, _) if error.code() == Some(ErrorCode::SecurityDisabled) => converted.hint(AUTHORIZER_HINT),

@@ -2,6 +2,7 @@
 
 mod describe;
 mod driver;
+mod move_group;
 mod promote;
 mod schemas;
 mod source;
@@ -31,7 +32,7 @@ pub(crate) struct MirrorArgs {
 enum Command {
     /// Copy topics, group offsets and schemas from another cluster, and keep following it.
     ///
-    /// Records keep their offsets. Clients cannot see the copies until `ottla mirror promote`, which also ends this
+    /// Records keep their offsets. Clients cannot write to the copies until `ottla mirror promote`, which also ends this
     /// command. After an interruption, run it again. The flags replace those of earlier runs.
     #[command(after_help = examples(&[
         "ottla mirror run shop --source-profile old --dry-run",
@@ -49,9 +50,18 @@ enum Command {
     /// The command exits with 10 if it finds a difference.
     #[command(after_help = examples(&["ottla mirror verify shop --source-profile old"]))]
     Verify(verify::VerifyArgs),
-    /// End a mirror, and show its topics to clients.
+    /// Move a stopped consumer group to the readable copies, or back to the source.
     ///
-    /// Stop the applications first. The command checks that the source is quiet, and copies the rest. If a check fails,
+    /// The group continues at exactly its committed offsets, while the producers keep writing to the source. The mirror
+    /// must run with --readable.
+    #[command(after_help = examples(&[
+        "ottla mirror move shop billing --source-profile old",
+        "ottla mirror move shop billing --source-profile old --back",
+    ]))]
+    Move(move_group::MoveArgs),
+    /// End a mirror, and let clients write to its topics.
+    ///
+    /// Stop the applications that still use the source first. The command checks that the source is quiet, and copies the rest. If a check fails,
     /// it exits with 10 and the mirror continues.
     #[command(after_help = examples(&[
         "ottla mirror promote shop --source-profile old",
@@ -74,6 +84,7 @@ pub(crate) async fn run(args: MirrorArgs, cx: &Context) -> Result<()> {
         Command::Run(args) => Box::pin(start::run(args, cx)).await,
         Command::Status(args) => Box::pin(status::run(args, cx)).await,
         Command::Verify(args) => Box::pin(verify::run(args, cx)).await,
+        Command::Move(args) => Box::pin(move_group::run(args, cx)).await,
         Command::Promote(args) => Box::pin(promote::run(args, cx)).await,
         Command::Delete { name, confirm } => Box::pin(delete(&name, confirm, cx)).await,
     }

@@ -45,6 +45,9 @@ pub(super) struct RunArgs {
     /// Fetch at most this many bytes per second, such as 50MiB.
     #[arg(long, value_name = "SIZE", value_parser = crate::partition::throttle::parse_rate)]
     throttle: Option<u64>,
+    /// Let consumers read the copies before the promotion, so that groups can move one at a time. This cannot be undone.
+    #[arg(long)]
+    readable: bool,
     #[command(flatten)]
     dry_run: DryRun,
     #[command(flatten)]
@@ -80,6 +83,7 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
         excluded_configs: args.excluded_configs,
         throttle_bytes_per_second: args.throttle,
         copies_schemas: schemas.is_some(),
+        is_readable: args.readable || existing.as_ref().is_some_and(|status| status.settings.is_readable),
     };
 
     // A restart with the same flags must work even while the source is down.

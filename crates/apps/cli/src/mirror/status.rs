@@ -1,7 +1,8 @@
 //! `ottla mirror status`.
 
 use clap::Args;
-use ottla_mirror::{Phase, Status, TopicStatus};
+use ottla_common::extension::mirror::Access;
+use ottla_mirror::{GroupStatus, Phase, Side, Status, TopicStatus};
 use ottla_operations::shell::Command;
 use ottla_operations::text::{abbreviate, plural};
 
@@ -67,7 +68,8 @@ pub(super) fn report(status: &Status) -> Report {
         groups = format!("{groups}; waiting for open transactions in {}", abbreviate(&status.open_transactions));
     }
 
-    let mut report = Report::new("Mirror", [status]).with_warnings(stale_groups_warning(status)).fields([
+    let warnings = stale_groups_warning(status).into_iter().chain(status.straddling_warning());
+    let mut report = Report::new("Mirror", [status]).with_warnings(warnings).fields([
         ("Mirror", status.name.clone().into()),
         ("State", state(status)),
         ("Updated", Cell::ago(status.saved_at.get())),
@@ -75,6 +77,9 @@ pub(super) fn report(status: &Status) -> Report {
         ("Groups", groups.into()),
     ]);
     report = report.table(Table::new(["TOPIC", "PARTITIONS", "COPIED", "LAG", "NOTE"], status.topics.iter().map(row)));
+    if status.settings.is_readable && status.phase == Phase::Copying && !status.homes.is_empty() {
+        report = report.table(Table::new(["GROUP", "HOME"], status.homes.iter().map(group_row)));
+    }
 
     let problems = Vec::from_iter(status.problems.iter().map(|it| format!("  - {}", explain(it, status.phase))));
     if problems.is_empty() { report } else { report.lines(["Problems:".to_owned()].into_iter().chain(problems)) }
@@ -91,11 +96,26 @@ fn state(status: &Status) -> Cell {
     }
 }
 
+fn group_row(group: &GroupStatus) -> [Cell; 2] {
+    let home = match group.home {
+        _ if group.is_on_both_sides => Cell::from("both sides").bad(),
+        Side::Source => Cell::from("source"),
+        Side::Destination => Cell::from("this cluster").good(),
+    };
+    [group.id.clone().into(), home]
+}
+
 fn row(topic: &TopicStatus) -> [Cell; 5] {
     let note = if topic.failure.is_some() {
         Cell::from("failed").bad()
+    } else if let Some(overtaking) = describe_overtaking(topic) {
+        Cell::from(overtaking).warn()
+    } else if topic.empty > 0 {
+        Cell::from(format!("the source returns no records for its last {}", plural(topic.empty, "offset"))).warn()
+    } else if topic.access == Access::Readable {
+        Cell::from("readable").good()
     } else {
-        Cell::from(describe_overtaking(topic).unwrap_or_default()).warn()
+        Cell::from("")
     };
     [
         topic.name.to_string().into(),

@@ -1,11 +1,11 @@
-//! Deletes a mirror, or promotes it without its source.
+//! Deletes a mirror, promotes it without its source, or moves one of its groups.
 //!
 //! The facts of these plans come from a second plan, because a mirror is read through an [`Environment`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_mirror::{Environment, Error, Promotion, Result, Status};
+use ottla_mirror::{Environment, Error, GroupMove, Promotion, Result, Status};
 
 use crate::plan::{Approved, ChangePlan, Facts};
 
@@ -71,6 +71,16 @@ impl Approved<ForcedPromotion> {
     pub async fn apply(self, env: &dyn Environment) -> Result<Promotion> {
         let Self(ForcedPromotion(status)) = self;
         Box::pin(ottla_mirror::force_promotion(env, &status.name)).await
+    }
+}
+
+impl Approved<GroupMove> {
+    /// Moves the group.
+    ///
+    /// # Errors
+    /// See [`ottla_mirror::apply_move`].
+    pub async fn apply(self, env: &dyn Environment) -> Result<()> {
+        Box::pin(ottla_mirror::apply_move(env, &self)).await
     }
 }
 

@@ -95,8 +95,11 @@ fn run_mirror_page(page: &HelpPage, examples: &[&str]) {
 
     let mut mirror = None;
     if page.command != "ottla mirror run" {
-        mirror = Some(destination.spawn(&["mirror", "run", "shop", "--source", source.bootstrap()]));
+        mirror = Some(destination.spawn(&["mirror", "run", "shop", "--readable", "--source", source.bootstrap()]));
         wait_until(|| destination.ottla(&["mirror", "status", "shop"]).code == exit::SUCCESS);
+    }
+    if page.command == "ottla mirror move" {
+        destination.await_topic("orders");
     }
 
     examples.iter().for_each(|example| run(example, &dir, Some(&destination)));

@@ -90,6 +90,39 @@ fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() 
 }
 
 #[test]
+fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_away() {
+    let it = Move::to(Cluster::own(1));
+    run(&it.source, "topic create refunds").success();
+    it.source.await_topic("refunds");
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --topic orders --readable").split(' ')));
+    it.destination.await_topic("orders");
+    let consume = |cluster: &Cluster| run(cluster, "consume orders --group billing --exit-at-end").success();
+    let produce = |text: &str| it.source.ottla_with_input(&["produce", "orders"], format!("{text}\n")).success();
+    let move_group = |flags: &str| {
+        run(&it.destination, &format!("mirror move shop billing --source {}{flags}", it.source.bootstrap())).success()
+    };
+
+    move_group("");
+    assert_eq!(consume(&it.destination), "new\n".repeat(10));
+    assert!(run(&it.destination, "mirror delete shop --yes").failure(exit::CHECK_FAILED).contains("billing"));
+
+    move_group(" --back");
+    produce("second");
+    assert_eq!(consume(&it.source), "second\n");
+
+    produce("third");
+    move_group("");
+    for topic in ["orders", "refunds"] {
+        let error = run(&it.destination, &format!("produce {topic} early")).failure(exit::NOT_AUTHORIZED);
+        assert!(error.contains("ottla mirror status"), "{error}");
+    }
+
+    it.mirror("promote shop --settle 100ms").success();
+    assert_eq!(consume(&it.destination), "third\n");
+    run(&it.destination, "produce refunds early").failure(exit::NOT_AUTHORIZED);
+}
+
+#[test]
 fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
     let it = Move::to(Cluster::own(1));
     register(&it.source, "orders-value", &["a"]);

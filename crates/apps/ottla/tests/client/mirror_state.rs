@@ -107,7 +107,7 @@ fn assert_rejected(it: &Move, waiting: Running, state: &str, message: &str) {
 fn a_state_has_a_version() {
     let (it, _process) = start_mirror();
     let state: Value = serde_json::from_str(&last_state(&it.destination)).unwrap();
-    assert_eq!(state["version"], 1);
+    assert_eq!(state["version"], 2);
 }
 
 #[test]
@@ -116,10 +116,10 @@ fn a_newer_state_is_neither_used_nor_replaced() {
     take_over(&it.destination);
 
     let mut state: Value = serde_json::from_str(&last_state(&it.destination)).unwrap();
-    state["version"] = json!(2);
+    state["version"] = json!(3);
     state["added_field"] = json!(true);
 
-    assert_rejected(&it, process, &state.to_string(), "has version 2, which this release cannot read; use the release");
+    assert_rejected(&it, process, &state.to_string(), "has version 3, which this release cannot read; use the release");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use ottla_admin::Error;
 use ottla_client_core::requests::{LAST_FETCH_VERSION_WITH_NAMES, flatten, nest};
 use ottla_client_core::{TopicPartition, VersionedRequest};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
@@ -100,6 +100,27 @@ impl Client<'_> {
         limits: FetchLimits,
     ) -> Result<Fetched> {
         only(self.fetch(metadata, &[(partition.clone(), offset)], limits, |_| true).await)
+    }
+
+    /// Returns whether a partition has no record from `offset` to its high watermark, after fetches have kept returning
+    /// none. A size limit or a slow read from remote storage would cause that too.
+    pub(crate) async fn confirms_gap(
+        &self,
+        metadata: &Arc<Metadata>,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> Result<bool> {
+        if !self.fetch_at(metadata, partition, offset, FetchLimits::ONE_BATCH).await?.records.is_empty() {
+            return Ok(false);
+        }
+
+        let configs = only(self.describe_configs(vec![Arc::clone(&partition.topic)]).await)?;
+        if configs.effective.get("remote.storage.enable").is_none_or(|is_tiered| is_tiered != "true") {
+            return Ok(true);
+        }
+
+        let (spec, isolation) = (OffsetSpec::EarliestLocal, IsolationLevel::ReadUncommitted);
+        Ok(only(self.offsets(metadata, std::slice::from_ref(partition), spec, isolation).await)? <= offset)
     }
 
     /// Returns, for each partition, the last epoch of its log up to the requested one, and where that ends (KIP-320).

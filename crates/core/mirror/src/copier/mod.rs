@@ -8,8 +8,11 @@
 //! 1. [`topics`] creates its copy, and keeps that as the source has it.
 //! 2. [`positions`] finds the end of the copy, and checks that the source's log still leads up to there. It checks
 //!    again after every election or error in the source.
-//! 3. [`records`] fetches and appends.
+//! 3. [`records`] fetches and appends. [`gaps`] notices if the last offsets have nothing to fetch.
+//! 4. [`clients`] makes the copy readable, if the operator wants that.
 
+mod clients;
+mod gaps;
 mod obstacles;
 mod positions;
 mod records;
@@ -22,6 +25,7 @@ use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
 use ottla_common::extension::hidden::Chunk;
+use ottla_common::extension::mirror::Access;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 
 use self::obstacles::{Obstacles, Task};
@@ -29,6 +33,7 @@ use crate::client::{Client, RETRY_BACKOFF};
 use crate::configs::Defaults;
 use crate::error::{Error, Result};
 use crate::groups::{Arrival, GroupCopier};
+use crate::homes::{self, Residents};
 use crate::metadata::{Leader, Metadata};
 use crate::state::{Failure, State};
 use crate::state_topic::Writer;
@@ -56,6 +61,11 @@ pub(crate) struct Copier<'a> {
     configured: BTreeSet<Arc<str>>,
     /// The ids of deleted copies, which a broker that lags may still list.
     replaced: BTreeSet<TopicId>,
+    /// What this process has told the brokers about each copy, and about the source's topics.
+    accesses: BTreeMap<Arc<str>, Access>,
+    reserved_names: Option<String>,
+    /// Sees the destination as applications do.
+    destination: Client<'a>,
     cursors: BTreeMap<TopicPartition, Cursor>,
     pub(crate) groups: GroupCopier,
     obstacles: Obstacles,
@@ -79,6 +89,8 @@ struct Cursor {
     skip_to: Option<Offset>,
     /// A time, and the source's high watermark then. Reaching that offset is catching up with that time.
     mark: Option<(Timestamp, Offset)>,
+    /// Since when fetches have returned nothing below this high watermark.
+    empty_since: Option<(Duration, Offset)>,
     /// The copy's log start offset is at least this.
     trimmed_to: Offset,
     /// The last round that has fetched records, so that the other partitions go first.
@@ -103,6 +115,7 @@ impl<'a> Copier<'a> {
     pub(crate) fn new(writer: Writer<'a>, state: State, defaults: Defaults) -> Self {
         Self {
             source: Client::source(writer.client().env),
+            destination: Client::destination(writer.client().env),
             writer,
             state,
             defaults,
@@ -111,6 +124,8 @@ impl<'a> Copier<'a> {
             active: BTreeSet::new(),
             configured: BTreeSet::new(),
             replaced: BTreeSet::new(),
+            accesses: BTreeMap::new(),
+            reserved_names: None,
             cursors: BTreeMap::new(),
             groups: GroupCopier::default(),
             obstacles: Obstacles::default(),
@@ -137,6 +152,7 @@ impl<'a> Copier<'a> {
         self.save_if_due().await?;
 
         let is_busy = self.transfer().await?;
+        self.confirm_gaps().await;
         self.save_if_due().await?;
 
         if self.now() >= self.due.trim {
@@ -156,18 +172,20 @@ impl<'a> Copier<'a> {
             return Ok(());
         }
 
+        let residents = self.find_residents().await;
         let arrival = self.groups.check_arrival(self.writer.client(), &self.copies, &self.state, &self.active).await;
         self.state.open_transactions = match &arrival {
             Arrival::OpenTransactions(topics) => topics.iter().cloned().collect(),
             Arrival::Pending | Arrival::Complete => Vec::new(),
         };
 
-        let mut result = self.groups.check_wait(self.now(), &self.state);
-        if arrival == Arrival::Complete {
+        let mut result = self.groups.check_wait(self.now(), &self.state).and(residents.clone().map(drop));
+        if let (Arrival::Complete, Ok(residents)) = (arrival, &residents) {
             // A forced promotion relies on the saved ends to cover all commits.
             self.save().await?;
             let is_first = self.state.groups_read_at.is_none();
-            result = self.groups.commit(self.writer.client(), &self.copies, &mut self.state).await;
+            let covered = self.groups.commit(self.writer.client(), &self.copies, &mut self.state, residents).await;
+            result = covered.map(|topics| self.expose(topics, residents));
             if is_first {
                 self.save_soon();
             }
@@ -181,6 +199,17 @@ impl<'a> Copier<'a> {
         Ok(())
     }
 
+    /// Finds the groups that have moved to the destination.
+    pub(crate) async fn find_residents(&mut self) -> Result<Residents> {
+        let residents = homes::find_residents(&self.destination, &self.state).await?;
+        if !self.state.moved_groups.iter().eq(residents.keys()) {
+            self.state.moved_groups = residents.keys().cloned().collect();
+            self.state.split_groups.retain(|id| residents.contains_key(id));
+            self.save_soon();
+        }
+        Ok(residents)
+    }
+
     pub(crate) async fn save(&mut self) -> Result<()> {
         let now = self.now();
         self.measure_rate(now);
@@ -189,6 +218,7 @@ impl<'a> Copier<'a> {
 
         self.writer.save(&mut self.state).await?;
         self.due.save = self.now() + SYNC_INTERVAL;
+        self.apply_access().await;
         Ok(())
     }
 
@@ -263,6 +293,7 @@ impl<'a> Copier<'a> {
     fn forget(&mut self, topic: &Arc<str>) {
         self.active.remove(topic);
         self.configured.remove(topic);
+        self.accesses.remove(topic);
         self.cursors.retain(|partition, _| partition.topic != *topic);
         self.obstacles.clear_topic(topic);
     }

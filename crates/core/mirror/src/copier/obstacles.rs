@@ -20,6 +20,9 @@ pub(super) enum Task {
     /// Creating the copy of a topic, or its partitions, and finding the topic in the source.
     Define(Arc<str>),
     Configure(Arc<str>),
+    /// Making a copy readable, or reporting its failure to its readers.
+    Expose(Arc<str>),
+    Reserve,
     Fetch(TopicPartition),
     Append(TopicPartition),
     Trim(TopicPartition),
@@ -61,9 +64,9 @@ impl Obstacles {
 impl Task {
     fn topic(&self) -> Option<&str> {
         match self {
-            Self::Define(topic) | Self::Configure(topic) => Some(topic),
+            Self::Define(topic) | Self::Configure(topic) | Self::Expose(topic) => Some(topic),
             Self::Fetch(partition) | Self::Append(partition) | Self::Trim(partition) => Some(&partition.topic),
-            Self::ReadSource | Self::ReadDestination | Self::Groups => None,
+            Self::ReadSource | Self::ReadDestination | Self::Reserve | Self::Groups => None,
         }
     }
 
@@ -73,6 +76,8 @@ impl Task {
             Self::ReadSource | Self::ReadDestination => ("read", "the metadata".to_owned()),
             Self::Define(topic) => ("copy", topic.to_string()),
             Self::Configure(topic) => ("copy the configs of", topic.to_string()),
+            Self::Expose(topic) => ("let clients read", topic.to_string()),
+            Self::Reserve => ("reserve", "the names of the source's topics".to_owned()),
             Self::Fetch(partition) => ("fetch", partition.to_string()),
             Self::Append(partition) => ("write", partition.to_string()),
             Self::Trim(partition) => ("delete old records of", partition.to_string()),

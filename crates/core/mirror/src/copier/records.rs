@@ -124,8 +124,8 @@ impl Copier<'_> {
     }
 
     fn is_behind(&self, partition: &TopicPartition) -> bool {
-        let source_end = self.state.partition(partition).and_then(|state| state.source_end);
-        source_end.is_some_and(|end| self.cursors[partition].next < end)
+        let Some(state) = self.state.partition(partition) else { return false };
+        state.source_end.is_some_and(|end| self.cursors[partition].next.max(state.reach()) < end)
     }
 
     /// The operator may have replaced a copy while the source could not be read.
@@ -225,6 +225,8 @@ impl Copier<'_> {
             state.caught_up_at = sent_at;
         }
 
+        self.watch_for_gap(partition, fetched.records.is_empty(), fetched.high_watermark);
+
         let failure = match convert(&fetched.records, next, fetch_offset) {
             Ok(Some(converted)) if converted.has_gaps && self.may_have_missed_tombstones(partition) => {
                 Some(Failure::OvertakenByCompaction { partition: index })
@@ -251,8 +253,8 @@ impl Copier<'_> {
 
     /// Compaction removes a tombstone or a marker `delete.retention.ms` after the records that it concerns, and leaves a
     /// gap like any other. The copy got those records after it had last caught up, at the earliest.
-    fn may_have_missed_tombstones(&self, partition: &TopicPartition) -> bool {
-        let retention_ms = self.state.topics[&partition.topic].tombstone_retention_ms;
+    pub(super) fn may_have_missed_tombstones(&self, partition: &TopicPartition) -> bool {
+        let retention_ms = self.state.topics[&partition.topic].tombstone_retention_ms.filter(|ms| *ms >= 0);
         let is_empty = self.cursors[partition].next == Offset::ZERO;
         let Some((retention_ms, state)) = retention_ms.zip(self.state.partition(partition)) else { return false };
         !is_empty && self.source.env.now().wall.get().saturating_sub(state.caught_up_at.get()) > retention_ms
@@ -322,13 +324,13 @@ impl Copier<'_> {
     }
 
     fn pass_mark(&mut self, partition: &TopicPartition) {
-        let end = self.state.partition_mut(partition).end;
+        let end = self.state.partition_mut(partition).reach();
         if let Some((time, _)) = self.cursor_mut(partition).mark.take_if(|(_, offset)| *offset <= end) {
             self.state.partition_mut(partition).caught_up_at = time;
         }
     }
 
-    fn cursor_mut(&mut self, partition: &TopicPartition) -> &mut Cursor {
+    pub(super) fn cursor_mut(&mut self, partition: &TopicPartition) -> &mut Cursor {
         self.cursors.get_mut(partition).expect("a partition with a request in flight has a cursor")
     }
 }
@@ -353,7 +355,7 @@ fn fit_into_requests<'a>(
 }
 
 impl Cursor {
-    fn push(&mut self, chunk: Chunk) {
+    pub(super) fn push(&mut self, chunk: Chunk) {
         assert_eq!(chunk.offsets.start, self.next, "the chunks of a partition are contiguous");
         self.next = chunk.offsets.end;
         self.queue.push_back(chunk);

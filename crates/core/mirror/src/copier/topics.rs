@@ -59,6 +59,7 @@ impl Copier<'_> {
             }
         }
 
+        self.reserve_names(&source).await;
         self.create_topics(&source, missing).await;
         for (name, count) in too_small {
             let result =
@@ -101,7 +102,14 @@ impl Copier<'_> {
 
     fn begin_copy(&mut self, name: &Arc<str>, source: &Topic, copy: &Topic) {
         let began_at = self.source.env.now().wall;
-        let state = TopicState { copy_id: id_of(copy), source_id: id_of(source), began_at, ..TopicState::default() };
+        let replaces_exposed = self.state.topics.get(name).is_some_and(|old| old.is_exposed || old.replaces_exposed);
+        let state = TopicState {
+            copy_id: id_of(copy),
+            source_id: id_of(source),
+            began_at,
+            replaces_exposed,
+            ..TopicState::default()
+        };
         if let Some(deleted) = self.state.topics.insert(Arc::clone(name), state) {
             self.replaced.insert(deleted.copy_id);
         }

@@ -122,7 +122,12 @@ async fn compare(mut source: LogReader<'_>, mut copy: LogReader<'_>, on_progress
                 comparison.equal += 1;
                 source.pop();
             }
-            _ if offset >= source.end => return Ok(comparison.with(Difference::Extra(offset))),
+            _ if offset >= source.end => {
+                if !source.await_end_after(offset).await? {
+                    return Ok(comparison.with(Difference::Extra(offset)));
+                }
+                continue;
+            }
             Some(_) | None => {
                 survivors.on_extra(entry);
                 comparison.compacted += 1;

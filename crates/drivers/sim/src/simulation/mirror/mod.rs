@@ -1,24 +1,29 @@
 //! A mirror between two clusters, with faults in both of them, in its requests, and in its processes (ADR 0042).
 //!
 //! The source has producers, transactions, a group, compaction and trims. An operator restarts the mirror, starts a second
-//! process, re-creates topics, replaces failed copies, and finally promotes, with or without the source. The
+//! process, re-creates topics, replaces failed copies, moves a group, and finally promotes, with or without the source.
+//! Some seeds then [`undo`] the deletion of a promoted topic. The
 //! [`checks`] read the logs from the disks, and share no code with the mirror.
 //!
 //! - `wrong-copy`: after a planned promotion, the copies and the group equal the source. After a forced one, the copies
 //!   have only what the source has had at those offsets, and no open transaction.
 //! - `commit-ahead`: no copied commit is ahead of its partition, or of the output that was written before it.
 //! - `false-alarm`: a copy fails only for a reason that has occurred, and `verify` finds no difference in any other.
+//! - `wrong-move`: a group that moves, moves back and moves again always starts at its last commit ([`reader`]).
 //! - `no-recovery`: without faults, a promotion succeeds.
 
 mod checks;
+mod reader;
 mod script;
 mod testbed;
 #[cfg(test)]
 mod tests;
+mod undo;
 mod workload;
 mod world;
 
 use self::checks::Facts;
+use self::reader::Reader;
 use self::testbed::Testbed;
 use super::{Anomaly, Machine, Report};
 use crate::history::History;
@@ -39,6 +44,7 @@ pub struct Mirroring {
     /// The `run` commands that the operator has started.
     processes: Vec<testbed::TaskId>,
     facts: Facts,
+    reader: Reader,
 }
 
 impl Mirroring {
@@ -48,10 +54,18 @@ impl Mirroring {
         let mut random = Random::stream(seed, "mirroring");
         let settings = ottla_mirror::Settings {
             throttle_bytes_per_second: *random.pick(&[None, None, None, Some(6_000)]),
+            is_readable: random.chance(1, 2),
             ..Default::default()
         };
         let facts = Facts { has_short_tombstones: random.chance(1, 2), ..Facts::default() };
-        Self { testbed: Testbed::new(seed, keeps_events), random, settings, processes: Vec::new(), facts }
+        Self {
+            testbed: Testbed::new(seed, keeps_events),
+            random,
+            settings,
+            processes: Vec::new(),
+            facts,
+            reader: Reader::default(),
+        }
     }
 
     /// Runs to the end, or to the first anomaly. The report's history is empty.

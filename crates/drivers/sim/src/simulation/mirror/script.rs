@@ -35,6 +35,9 @@ impl Mirroring {
         }
 
         applications.into_iter().for_each(|application| self.testbed.kill(application));
+        if self.reader.cluster == SOURCE {
+            self.stop_reader()?;
+        }
         self.switch_over()
     }
 
@@ -47,6 +50,9 @@ impl Mirroring {
         self.testbed.run_for(self.random.below(5 * SECOND_US))?;
 
         self.start_process();
+        if self.settings.is_readable {
+            self.start_reader();
+        }
         self.testbed.run_for(SECOND_US)?;
         Ok(applications.into())
     }
@@ -65,6 +71,9 @@ impl Mirroring {
 
         if self.random.chance(1, 2) {
             self.replace_failed_copies()?;
+        }
+        if self.settings.is_readable && self.random.chance(2, 3) {
+            self.move_reader()?;
         }
         Ok(())
     }
@@ -201,7 +210,7 @@ impl Mirroring {
             self.testbed
                 .log(format_args!("promotion: {:?}", promotion.as_ref().map(|result| result.as_ref().map(drop))));
             match promotion {
-                Some(Ok(_)) => return self.settle().and_then(|()| self.check_equality()),
+                Some(Ok(_)) => return self.check_switch_over(),
                 // A source that has lost its transaction state has transactions that never end.
                 Some(Err(error)) if self.facts.has_source_lost_records && self.source_has_open_transaction()? => {
                     self.testbed.log(format_args!("give up after: {error}"));
@@ -218,6 +227,15 @@ impl Mirroring {
             self.testbed.run_for(4 * SECOND_US)?;
         }
         Err(self.no_promotion(last_error))
+    }
+
+    fn check_switch_over(&mut self) -> Checked {
+        self.settle()?;
+        self.check_equality()?;
+        if self.settings.is_readable {
+            self.check_reader_continues()?;
+        }
+        self.delete_and_undo()
     }
 
     /// Loses the source, and repeats the forced promotion until it succeeds.

@@ -13,6 +13,7 @@ use ottla_engine::config::Properties;
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::messages::ResponseBody;
 
+use super::super::bucket::SimBucket;
 use super::super::executor::poll_until_idle;
 use super::super::queue::Queue;
 use super::super::transport::{Call, Exchange, Reply};
@@ -47,6 +48,8 @@ pub(super) struct Testbed {
     pub(super) hides_topic_ids: bool,
     pub(super) is_source_lost: bool,
     pub(super) written: Written,
+    /// The store of the destination's backup, if it has one.
+    pub(super) bucket: Option<SimBucket>,
     keeps_events: bool,
     pub(super) events: Vec<String>,
 }
@@ -57,11 +60,12 @@ impl Testbed {
         let mut queue = Queue::default();
         queue.push(FAULT_INTERVAL_US, Scheduled::Fault);
 
+        let bucket = seed.is_multiple_of(8).then(|| SimBucket::new(seed));
         Self {
             // The source stands for Apache Kafka, which does not flush.
             clusters: [
-                new_cluster(&mut random, false, keeps_events),
-                new_cluster(&mut random, seed.is_multiple_of(2), keeps_events),
+                new_cluster(&mut random, false, None, keeps_events),
+                new_cluster(&mut random, seed.is_multiple_of(2), bucket.as_ref(), keeps_events),
             ],
             world: Rc::new(World::new(Random::stream(seed, "tasks"))),
             tasks: OrdMap::new(),
@@ -72,6 +76,7 @@ impl Testbed {
             hides_topic_ids: random.chance(1, 4),
             is_source_lost: false,
             written: Written::default(),
+            bucket,
             keeps_events,
             events: Vec::new(),
             random,
@@ -165,6 +170,13 @@ impl Testbed {
         let times = self.clusters[running.clone()].iter().filter_map(|cluster| cluster.queue.next_time());
         let now = times.chain(self.queue.next_time()).fold(until, u64::min).max(self.now());
         self.world.transport.waiting().now = now;
+
+        if let Some(bucket) = &self.bucket {
+            let mut store = bucket.store();
+            while let Some(write) = store.pop_due(now) {
+                store.apply(write);
+            }
+        }
 
         for at in running.clone() {
             self.clusters[at].now = now;
@@ -273,7 +285,12 @@ impl Testbed {
     }
 }
 
-fn new_cluster(random: &mut Random, flushes_before_ack: bool, keeps_events: bool) -> Simulation {
+fn new_cluster(
+    random: &mut Random,
+    flushes_before_ack: bool,
+    bucket: Option<&SimBucket>,
+    keeps_events: bool,
+) -> Simulation {
     let machines = *random.pick(&[1, 3]);
     let mut properties = Properties::new();
     let mut set = |name: &str, value: &dyn ToString| properties.insert(name.to_owned(), value.to_string());
@@ -293,9 +310,20 @@ fn new_cluster(random: &mut Random, flushes_before_ack: bool, keeps_events: bool
     set("broker.session.timeout.ms", &1_500);
     set("replica.lag.time.max.ms", &1_500);
 
+    if bucket.is_some() {
+        set("ottla.remote.storage.url", &"s3://bucket");
+        set("ottla.backup.interval.ms", &3_000);
+        set("rlmm.config.remote.log.metadata.topic.num.partitions", &1);
+        set("rlmm.config.remote.log.metadata.topic.replication.factor", &machines);
+        set("rlmm.config.remote.log.metadata.topic.min.isr", &1);
+    }
+
     let plan = Plan { flushes_before_ack, keeps_events, ..Plan::in_disaster(machines, machines) };
     let mut cluster = Simulation::new(random.next(), plan);
-    for machine in std::mem::take(&mut cluster.machines) {
+    for mut machine in std::mem::take(&mut cluster.machines) {
+        if let Some(bucket) = bucket {
+            machine.remote.bucket = Some(bucket.clone());
+        }
         cluster.machines.push(machine.with_properties(properties.clone()));
     }
     cluster

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Status};
+use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Side, Status};
 
 use super::super::host::Host;
 use super::super::network::Fault;
+use super::reader::READER;
 use super::testbed::TaskId;
-use super::workload::{Application, COMPACTED, OUTPUT, TRIMMED};
-use super::world::SOURCE;
+use super::workload::{Application, COMPACTED, OUTPUT, TOPICS, TRIMMED};
+use super::world::{DESTINATION, SOURCE};
 use super::{Mirroring, NAME, SECOND_US};
 
 /// A move without faults, whose applications and mirror are running.
@@ -26,6 +27,7 @@ impl Running {
     /// problem. The workload's trims can overtake open transactions, which rightly fails a copy.
     fn with_source_of(nodes: usize, prepare: impl Fn(&mut Mirroring) -> bool) -> Self {
         for mut mirroring in (0..100).map(|seed| Mirroring::new(seed, false)) {
+            mirroring.settings.is_readable = false;
             if mirroring.testbed.clusters[SOURCE].machines.len() != nodes || !prepare(&mut mirroring) {
                 continue;
             }
@@ -166,6 +168,41 @@ fn a_truncation_fails_the_copy_although_the_log_has_grown_back() {
             .iter()
             .any(|(topic, difference)| topic == "input" && matches!(difference, Difference::Unequal(_)))
     );
+}
+
+#[test]
+fn a_group_moves_back_and_forth_and_is_told_if_its_copy_fails() {
+    let mut running = Running::with(|mirroring| {
+        mirroring.settings.is_readable = true;
+        !mirroring.facts.has_short_tombstones && !mirroring.testbed.hides_topic_ids
+    });
+
+    for home in [Side::Destination, Side::Source, Side::Destination] {
+        let before = running.mirroring.reader.progress.borrow().committed;
+        assert!(running.mirroring.move_reader().unwrap());
+        running.wait(12);
+
+        let status = running.mirroring.status().unwrap().unwrap();
+        let group = status.homes.iter().find(|group| group.id == READER).unwrap();
+        assert_eq!((group.home, group.is_on_both_sides), (home, false));
+        assert!(running.mirroring.reader.progress.borrow().committed > before);
+    }
+
+    running.mirroring.stop_reader().unwrap();
+    running.mirroring.start_reader();
+    running.interrupt(|mirroring| mirroring.cut_power(SOURCE).unwrap());
+    assert!(running.mirroring.reader.progress.borrow().is_turned_away);
+}
+
+#[test]
+fn a_promoted_topic_can_be_restored_after_its_deletion() {
+    let mut running = Running::with(|it| it.testbed.bucket.is_some() && !it.facts.has_short_tombstones);
+    let ids = |it: &Running| TOPICS.map(|topic| it.mirroring.testbed.find_log(DESTINATION, topic, 0).unwrap());
+    let copies = ids(&running);
+
+    running.stop_applications();
+    running.mirroring.switch_over().unwrap();
+    assert_ne!(ids(&running), copies);
 }
 
 #[test]

@@ -51,7 +51,7 @@ impl World {
         }
     }
 
-    async fn think(&self, max_ms: u64) {
+    pub(super) async fn think(&self, max_ms: u64) {
         self.transport.sleep(Duration::from_millis(self.below(max_ms))).await;
     }
 

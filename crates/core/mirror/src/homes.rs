@@ -1,0 +1,100 @@
+//! Finds the groups that have moved to the destination before the promotion.
+//!
+//! A group has one home. That is the source, until the group has members or commits of its own in a readable copy. Its
+//! coordinator enforces the rule, so a mirror that has not noticed a move yet cannot overwrite the group's offsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_admin::Commits;
+use ottla_admin::hidden::GroupKind;
+use ottla_client_core::GroupListing;
+use ottla_protocol::ErrorCode;
+use ottla_text::abbreviate;
+
+use crate::client::{Client, all};
+use crate::error::Result;
+use crate::groups::{is_idle, kind_of, list_groups, read_positions};
+use crate::state::State;
+
+/// The groups whose home is the destination, by id.
+pub(crate) type Residents = BTreeMap<String, Resident>;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Resident {
+    /// Its offsets in the copies, once one of them is its own.
+    pub(crate) commits: Commits,
+    /// The copies that its members subscribe to.
+    pub(crate) topics: BTreeSet<Arc<str>>,
+    pub(crate) has_members: bool,
+}
+
+/// `destination` must be an ordinary client. Its coordinators show offsets in copies only if their group has moved.
+pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> Result<Residents> {
+    if !state.topics.values().any(|topic| topic.is_exposed || topic.replaces_exposed) {
+        return Ok(Residents::new());
+    }
+
+    let mut groups = list_groups(destination).await?;
+    groups.retain(|group| kind_of(group) == GroupKind::Committing);
+    let mut residents = find_subscribers(destination, state, &groups).await?;
+
+    for (group, commits) in read_positions(destination, groups, false).await {
+        let mut commits = commits?;
+        commits.retain(|partition, _| state.topics.contains_key(&partition.topic));
+        if !commits.is_empty() {
+            let resident = residents.entry(group.id.clone()).or_default();
+            resident.commits = all(commits)?;
+            resident.has_members = !is_idle(&group);
+        }
+    }
+    Ok(residents)
+}
+
+/// Returns the copies that must stay hidden, each with the reason. A running consumer would continue at its position in
+/// the earlier copy, and skip records.
+pub(crate) fn find_old_readers(state: &State, residents: &Residents) -> BTreeMap<Arc<str>, String> {
+    let mut reasons = BTreeMap::new();
+    for (name, _) in state.topics.iter().filter(|(_, topic)| topic.replaces_exposed && !topic.is_exposed) {
+        let readers = Vec::from_iter(residents.iter().filter(|(_, it)| it.topics.contains(name)).map(|(id, _)| id));
+        if !readers.is_empty() {
+            let reason = format!(
+                "these groups have read the earlier copy of {name}, so stop their members: {}. They then start again at \
+                 their offsets in the source",
+                abbreviate(&readers)
+            );
+            reasons.insert(Arc::clone(name), reason);
+        }
+    }
+    reasons
+}
+
+async fn find_subscribers(destination: &Client<'_>, state: &State, groups: &[GroupListing]) -> Result<Residents> {
+    let active = Vec::from_iter(groups.iter().filter(|group| !is_idle(group)).map(|group| group.id.clone()));
+
+    let mut residents = Residents::new();
+    for (id, described) in destination.admin.describe_groups(active).await {
+        let members = match destination.side.own(described) {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => continue,
+            described => described?.members,
+        };
+
+        let mut topics = BTreeSet::new();
+        for member in &members {
+            let assigned = member.assignment.iter().flatten().map(|partition| &partition.topic);
+            let used = member.subscription.iter().chain(assigned);
+            topics.extend(used.filter(|topic| state.topics.contains_key(*topic)).cloned());
+        }
+
+        // A classic group shows no subscriptions while it rebalances.
+        let is_unknown = members.iter().any(|member| member.subscription.is_empty() && member.assignment.is_none());
+        if topics.is_empty() && is_unknown && state.moved_groups.contains(&id) {
+            topics.extend(state.topics.keys().cloned());
+        }
+
+        if !topics.is_empty() {
+            residents.insert(id, Resident { topics, has_members: true, ..Resident::default() });
+        }
+    }
+    Ok(residents)
+}
