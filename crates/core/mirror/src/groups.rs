@@ -33,6 +33,8 @@ pub(crate) struct Snapshot {
     pub(crate) groups: BTreeMap<String, (GroupListing, Commits)>,
     /// Those of them that also have offsets in other topics, each with the first of these.
     pub(crate) straddling: BTreeMap<String, Arc<str>>,
+    /// The groups that had moved before this was read. Any other may have stopped in the source since.
+    moved: BTreeSet<String>,
     /// The source's metadata, with only the mirror's topics.
     pub(crate) metadata: Arc<Metadata>,
     pub(crate) ends: BTreeMap<TopicPartition, Offset>,
@@ -78,7 +80,7 @@ impl Snapshot {
 
         groups.retain(|_, (_, commits)| !commits.is_empty());
         straddling.retain(|id, _| groups.contains_key(id));
-        Ok(Self { read_at, groups, straddling, metadata, ends })
+        Ok(Self { read_at, groups, straddling, moved: state.moved_groups.clone(), metadata, ends })
     }
 
     pub(crate) fn topic_ids(&self) -> impl Iterator<Item = (&Arc<str>, TopicId)> {
@@ -185,7 +187,7 @@ impl GroupCopier {
             }
 
             if let Some(resident) = residents.get(id) {
-                if is_split(group, commits, resident) {
+                if snapshot.moved.contains(id) && is_split(group, commits, resident) {
                     state.split_groups.insert(id.clone());
                 }
 

@@ -134,7 +134,7 @@ impl Status {
             groups: state.groups.len(),
             homes: state.groups.union(&state.moved_groups).map(|id| GroupStatus::of(id, state)).collect(),
             groups_read_at: state.groups_read_at,
-            stale_groups: state.stale_groups.iter().cloned().collect(),
+            stale_groups: state.stale_groups.difference(&state.moved_groups).cloned().collect(),
             open_transactions: state.open_transactions.clone(),
             problems: failures(state).chain(obstacles).chain(split_groups(state)).collect(),
             settings: state.settings.clone(),
