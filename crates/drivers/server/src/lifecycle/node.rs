@@ -547,9 +547,9 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
     let send_buffer_bytes =
-        config.socket_send_buffer_bytes.filter(|_| is_configured(config, SOCKET_SEND_BUFFER_BYTES.name));
+        if is_configured(config, SOCKET_SEND_BUFFER_BYTES.name) { config.socket_send_buffer_bytes } else { None };
     let receive_buffer_bytes =
-        config.socket_receive_buffer_bytes.filter(|_| is_configured(config, SOCKET_RECEIVE_BUFFER_BYTES.name));
+        if is_configured(config, SOCKET_RECEIVE_BUFFER_BYTES.name) { config.socket_receive_buffer_bytes } else { None };
     Limits {
         max_frame_bytes: config.memory.frame_bytes as usize,
         is_frame_limit_derived: config.memory.is_frame_limit_derived,
