@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ottla_client::{ErrorCode, Producer, Record};
 use ottla_operations::registry::{Import, Location, Registry};
 use serde_json::{Value, json};
 
@@ -56,6 +57,13 @@ fn register(cluster: &Cluster, subject: &str, fields: &[&str]) -> Value {
     run(cluster, &format!("schema register --subject {subject} {file} -o json")).json()["items"][0]["id"].take()
 }
 
+/// Writes to a topic as an application does by default, and returns the error.
+async fn auto_create(cluster: &Cluster, topic: &str) -> Option<ErrorCode> {
+    let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
+    let delivery = async { producer.send(Record::new(topic).value("early")).await?.await };
+    delivery.await.err().map(|error| error.code().unwrap())
+}
+
 pub(crate) fn run(cluster: &Cluster, line: &str) -> Outcome {
     cluster.ottla(&Vec::from_iter(line.split(' ')))
 }
@@ -89,8 +97,8 @@ fn a_group_continues_after_the_promotion_with_its_records_configs_and_schemas() 
     run(&it.destination, "topic describe orders").success();
 }
 
-#[test]
-fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_away() {
+#[tokio::test]
+async fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_away() {
     let it = Move::to(Cluster::own(1));
     run(&it.source, "topic create refunds").success();
     it.source.await_topic("refunds");
@@ -112,14 +120,14 @@ fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_away()
 
     produce("third");
     move_group("");
-    for topic in ["orders", "refunds"] {
-        let error = run(&it.destination, &format!("produce {topic} early")).failure(exit::NOT_AUTHORIZED);
-        assert!(error.contains("ottla mirror status"), "{error}");
-    }
+    let error = run(&it.destination, "produce orders early").failure(exit::NOT_AUTHORIZED);
+    assert!(error.contains("ottla mirror status"), "{error}");
+    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::PolicyViolation));
 
     it.mirror("promote shop --settle 100ms").success();
     assert_eq!(consume(&it.destination), "third\n");
-    run(&it.destination, "produce refunds early").failure(exit::NOT_AUTHORIZED);
+    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::PolicyViolation));
+    assert_eq!(auto_create(&it.destination, "unrelated").await, None);
 }
 
 #[test]

@@ -101,6 +101,7 @@ fn sample(key: &ConfigKey) -> &'static str {
     match (key.kind, key.validator) {
         (ConfigType::Boolean, _) => "false",
         (_, Validator::ThrottledReplicas) => "*",
+        (_, Validator::OneOf([first, ..])) => first,
         (_, Validator::AtLeast(8..)) => "777777777",
         _ => "7",
     }

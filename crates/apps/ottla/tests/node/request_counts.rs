@@ -106,7 +106,7 @@ fn a_seek_and_a_restore_look_up_all_groups_and_partitions_together() {
     }
     run(&node, "backup now", exit::SUCCESS);
     let restore = || run(&node, &format!("restore {url} --topic wide"), exit::SUCCESS);
-    assert_batched(&node, &["Metadata", "ListOffsets", "FindCoordinator"], restore);
+    assert_batched(&node, &["Metadata", "Produce", "FindCoordinator"], restore);
 
     let topic = items(&node, "topic describe wide");
     assert_eq!(topic[0]["offsets"], COUNT);

@@ -33,8 +33,8 @@ struct Entry {
 
 /// A partition as its leader has it.
 #[derive(Debug, Clone)]
-struct Log {
-    offsets: Range<i64>,
+pub(super) struct Log {
+    pub(super) offsets: Range<i64>,
     entries: OrdMap<i64, Entry>,
 }
 
@@ -184,7 +184,7 @@ impl Mirroring {
         Ok(false)
     }
 
-    fn read_log(&self, cluster: usize, topic: &str, index: i32) -> Option<Log> {
+    pub(super) fn read_log(&self, cluster: usize, topic: &str, index: i32) -> Option<Log> {
         let log = self.testbed.find_log(cluster, topic, index)?;
         let cluster = &self.testbed.clusters[cluster];
         let leader = &cluster.machines[cluster.leader_of(log.topic_id, index)?];

@@ -14,6 +14,8 @@
 
 mod checks;
 mod reader;
+#[cfg(test)]
+mod redpanda;
 mod script;
 mod testbed;
 #[cfg(test)]

@@ -19,7 +19,7 @@ use super::super::queue::Queue;
 use super::super::transport::{Call, Exchange, Reply};
 use super::super::{Anomaly, Plan, ScheduledEvent, Simulation};
 use super::checks::Written;
-use super::world::{SOURCE, World};
+use super::world::{DESTINATION, SOURCE, World};
 use super::{Checked, SECOND_US};
 use crate::random::Random;
 
@@ -38,12 +38,15 @@ enum Scheduled {
 pub(super) struct Testbed {
     random: Random,
     pub(super) clusters: [Simulation; 2],
+    pub(super) ids: [String; 2],
     world: Rc<World>,
     tasks: OrdMap<TaskId, LocalBoxFuture<'static, ()>>,
     queue: Queue<Scheduled>,
     exchanges: [Exchange; 2],
     next_id: u64,
     pub(super) has_faults: bool,
+    /// Rewrites the source's responses, so that it looks like another product.
+    pub(super) disguise: Box<dyn Fn(&mut ResponseBody)>,
     /// Whether the source looks like a Kafka before 2.8.
     pub(super) hides_topic_ids: bool,
     pub(super) is_source_lost: bool,
@@ -60,19 +63,22 @@ impl Testbed {
         let mut queue = Queue::default();
         queue.push(FAULT_INTERVAL_US, Scheduled::Fault);
 
+        let ids = [random.uuid(), random.uuid()].map(|id| id.to_string());
         let bucket = seed.is_multiple_of(8).then(|| SimBucket::new(seed));
         Self {
             // The source stands for Apache Kafka, which does not flush.
             clusters: [
-                new_cluster(&mut random, false, None, keeps_events),
-                new_cluster(&mut random, seed.is_multiple_of(2), bucket.as_ref(), keeps_events),
+                new_cluster(&mut random, &ids[SOURCE], false, None, keeps_events),
+                new_cluster(&mut random, &ids[DESTINATION], seed.is_multiple_of(2), bucket.as_ref(), keeps_events),
             ],
+            ids,
             world: Rc::new(World::new(Random::stream(seed, "tasks"))),
             tasks: OrdMap::new(),
             queue,
             exchanges: Default::default(),
             next_id: 0,
             has_faults: false,
+            disguise: Box::new(|_| {}),
             hides_topic_ids: random.chance(1, 4),
             is_source_lost: false,
             written: Written::default(),
@@ -263,6 +269,9 @@ impl Testbed {
                 continue;
             };
 
+            if at == SOURCE {
+                (self.disguise)(&mut response);
+            }
             if let (ResponseBody::Metadata(metadata), true) = (&mut response, at == SOURCE && self.hides_topic_ids) {
                 metadata.topics.iter_mut().for_each(|topic| topic.topic_id = TopicId::ZERO);
             }
@@ -287,6 +296,7 @@ impl Testbed {
 
 fn new_cluster(
     random: &mut Random,
+    id: &str,
     flushes_before_ack: bool,
     bucket: Option<&SimBucket>,
     keeps_events: bool,
@@ -294,7 +304,7 @@ fn new_cluster(
     let machines = *random.pick(&[1, 3]);
     let mut properties = Properties::new();
     let mut set = |name: &str, value: &dyn ToString| properties.insert(name.to_owned(), value.to_string());
-    set("ottla.cluster.id", &random.uuid());
+    set("ottla.cluster.id", &id);
     set("auto.create.topics.enable", &false);
     set("default.replication.factor", &machines);
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Side, Status};
+use ottla_protocol::ids::Offset;
 
 use super::super::host::Host;
 use super::super::network::Fault;
@@ -10,7 +11,7 @@ use super::reader::READER;
 use super::testbed::TaskId;
 use super::workload::{Application, COMPACTED, OUTPUT, TOPICS, TRIMMED};
 use super::world::{DESTINATION, SOURCE};
-use super::{Mirroring, NAME, SECOND_US};
+use super::{Mirroring, NAME, SECOND_US, redpanda};
 
 /// A move without faults, whose applications and mirror are running.
 struct Running {
@@ -203,6 +204,35 @@ fn a_promoted_topic_can_be_restored_after_its_deletion() {
     running.stop_applications();
     running.mirroring.switch_over().unwrap();
     assert_ne!(ids(&running), copies);
+}
+
+#[test]
+fn a_log_of_redpanda_is_promoted_with_its_gaps_in_the_middle_and_at_the_end() {
+    const GAPPED: &str = "gapped";
+    let mut running = Running::new();
+    running.mirroring.kill_processes();
+    running.mirroring.create_topic(GAPPED).unwrap();
+    let log = running.mirroring.testbed.find_log(SOURCE, GAPPED, 0).unwrap();
+    let hidden = [2, 6].map(Offset::new);
+    running.mirroring.testbed.disguise = Box::new(move |response| redpanda::disguise(response, log.topic_id, &hidden));
+
+    // The mirror meets each gap at the end of the log first.
+    running.mirroring.start_process();
+    for end in [2, 4, 6, 8] {
+        let write = running.mirroring.testbed.execute(SECOND_US, async |world| world.produce((GAPPED, 0), None).await);
+        assert_eq!(write.unwrap(), Some(Some(end)));
+        running.wait(15);
+    }
+
+    let status = running.mirroring.status().unwrap().unwrap();
+    let topic = status.topics.iter().find(|topic| &*topic.name == GAPPED).unwrap();
+    assert_eq!((topic.copied, topic.empty, topic.lag), (6, 2, Some(0)));
+    assert_eq!((status.problems, status.stale_groups.len(), running.differences()), (vec![], 0, vec![]));
+
+    running.stop_applications();
+    running.mirroring.switch_over().unwrap();
+    assert_eq!(running.mirroring.read_log(DESTINATION, GAPPED, 0).unwrap().offsets, 0..8);
+    assert_eq!(running.differences(), []);
 }
 
 #[test]

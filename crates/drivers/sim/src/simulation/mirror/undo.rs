@@ -20,7 +20,7 @@ impl Mirroring {
         let log = self.testbed.find_log(DESTINATION, name, 0).expect("the topic equals the source's");
         self.delete_topic(DESTINATION, name)?;
 
-        let properties = self.testbed.clusters[DESTINATION].machines[0].properties("");
+        let properties = self.testbed.clusters[DESTINATION].machines[0].properties(&self.testbed.ids[DESTINATION]);
         let config = NodeConfig::from_properties(properties).expect("the settings are valid");
         let backup = Backup::new(Arc::new(bucket), "", &config.cluster_id);
         let plan = self.await_backup(&backup, &config, name, log.topic_id)?;

@@ -62,7 +62,7 @@ impl World {
     }
 
     /// Writes two records. Returns the offset after them.
-    async fn produce(
+    pub(super) async fn produce(
         &self,
         (topic, index): (&'static str, i32),
         transaction: Option<(&str, ProducerBatch)>,
