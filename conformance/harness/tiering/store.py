@@ -1,5 +1,6 @@
 """An S3 server, and a proxy for it that adds latency and injects errors. `bench/` also uses this module."""
 
+import collections
 import contextlib
 import hashlib
 import hmac
@@ -24,7 +25,9 @@ BUCKET, REGION, ACCESS_KEY, SECRET_KEY = "kafka", "us-east-1", "ottla", "secret-
 PREFIX = "production"
 URL = f"s3://{BUCKET}/{PREFIX}"
 LATENCY_SECONDS = 0.05
-BUFFER_BYTES = 1 << 20
+BUFFER_BYTES, PACKET_BYTES = 1 << 20, 16 << 10
+# A request that moves more than this is a transfer of records.
+TRANSFER_BYTES = 1 << 20
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Injected by the proxy.</Message></Error>"
 
 
@@ -97,12 +100,59 @@ class Server(Service):
         return False
 
 
+class SlowLink:
+    """A link that all connections of a proxy share, to a store that rejects every tenth request.
+
+    Transfers are counted apart from the other requests, so that their share of the rejections is no matter of luck.
+    """
+
+    def __init__(self, bytes_per_second):
+        self.bytes_per_second, self.lock, self.free_at = bytes_per_second, threading.Lock(), 0
+        self.counts, self.carried_bytes, self.rejected_transfers = collections.Counter(), 0, 0
+
+    def admits(self, request):
+        with self.lock:
+            kind = is_transfer(request)
+            self.counts[kind] += 1
+            is_rejected = self.counts[kind] % 10 == 3
+            self.rejected_transfers += kind and is_rejected
+        return not is_rejected
+
+    def carry(self, data):
+        with self.lock:
+            self.carried_bytes += len(data)
+            free_at = self.free_at = max(self.free_at, time.monotonic()) + len(data) / self.bytes_per_second
+        time.sleep(max(0, free_at - time.monotonic()))
+
+
+class StuckLink:
+    """Never reads the body of the first transfer."""
+
+    has_stuck = False
+
+    def admits(self, request):
+        if is_transfer(request) and not self.has_stuck:
+            self.has_stuck = True
+            threading.Event().wait()
+        return True
+
+    def carry(self, data):
+        pass
+
+
+def is_transfer(request):
+    if span := re.search(rb"(?i)\nrange: *bytes=(\d+)-(\d+)", request):
+        return int(span[2]) - int(span[1]) > TRANSFER_BYTES
+    length = re.search(rb"(?i)\ncontent-length: *(\d+)", request)
+    return bool(length) and int(length[1]) > TRANSFER_BYTES
+
+
 class Proxy:
     """Delays each request. Fails the share `error_rate` of them with status 503, a reset or a lost response."""
 
     def __init__(self, server):
         self.server_port, self.port = server.port, free_port()
-        self.error_rate, self.is_down = 0, False
+        self.error_rate, self.is_down, self.link = 0, False, None
         self.requests = []  # the method and the path of each request
         listener = socket.create_server(("127.0.0.1", self.port), backlog=512)
         start_thread(self.accept, listener)
@@ -134,21 +184,33 @@ class Proxy:
         fault = random.choice(["503", "reset", "lost"]) if random.random() < self.error_rate else None
         if self.is_down or fault == "reset":
             return False
+        if self.link and not self.link.admits(request):
+            fault = "503"
         is_head = request.startswith(b"HEAD")
         if fault == "503":
-            copy_body(request, requests, lambda _: None)
+            copy_body(request, requests, self.over_link(lambda _: None))
             client.sendall(b"HTTP/1.1 503 Slow Down\r\nContent-Length: %d\r\n\r\n" % len(SLOW_DOWN))
             client.sendall(b"" if is_head else SLOW_DOWN)
             return True
         server.sendall(request)
-        copy_body(request, requests, server.sendall)
+        copy_body(request, requests, self.over_link(server.sendall))
         response = read_head(responses)
         # A write loses its whole response, and a read loses the body.
         if fault != "lost" or request.startswith(b"GET"):
             client.sendall(response)
         if fault != "lost" and not is_head:
-            copy_body(response, responses, client.sendall)
+            copy_body(response, responses, self.over_link(client.sendall))
         return fault != "lost"
+
+    def over_link(self, write):
+        def write_slowly(data):
+            for start in range(0, len(data), PACKET_BYTES):
+                packet = data[start : start + PACKET_BYTES]
+                link.carry(packet)
+                write(packet)
+
+        link = self.link
+        return write_slowly if link else write
 
 
 def start_thread(target, *args):

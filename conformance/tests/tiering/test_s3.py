@@ -164,10 +164,8 @@ def test_disaster(directory, cleanup):
     for node in source.nodes:
         node.lose_disk()
     restored = new_cluster(directory / "restored", cleanup, proxy.settings(), 3)
-    proxy.error_rate = 0  # a restore stops at a download that fails, and the operator runs it again
     output = restore(restored, "--source-is-gone")
     assert "open transaction" in output, f"the restore has aborted no transaction:\n{output}"
-    proxy.error_rate = ERROR_RATE
     restored.start()
     restored.run("config", "unset", "--cluster", "ottla.access.hold")
     history.truncate_to(restored.bootstrap, required)
@@ -187,7 +185,6 @@ def test_disaster(directory, cleanup):
     await_backup(restored)
     cluster_id = re.search(r"Restored as the cluster (\S+)", output)[1]
     restored.kill_all()
-    proxy.error_rate = 0
     again = new_cluster(directory / "restored-again", cleanup, proxy.settings(), 1)
     restore(again, "--cluster-id", cluster_id)
     history.compare(again.start().bootstrap)

@@ -11,27 +11,23 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt as _, TryStreamExt as _};
-use object_store::aws::AmazonS3Builder;
-use object_store::azure::MicrosoftAzureBuilder;
-use object_store::gcp::GoogleCloudStorageBuilder;
-use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{GetOptions, ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig, WriteMultipart};
+use object_store::{GetOptions, ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode, WriteMultipart};
 use ottla_engine::config::Store;
 use ottla_protocol::ids::Uuid;
 use ottla_storage::remote::{Bucket, Outcome, unavailable};
 
+use super::settings::{Variables, build};
+use super::stalls::STALL_TIMEOUT;
+use super::transfers::Transfers;
 use super::{long_names, unfinished};
 use crate::host::permissions;
 
-/// Bounds a request with its retries. The HTTP client gives up earlier, but a hung network file system would not.
-const DEADLINE: Duration = Duration::from_secs(120);
-/// The engine retries failed jobs itself, and reports them meanwhile.
-const MAX_RETRIES: usize = 3;
-const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
+/// Bounds a request to a directory, because a network file system can hang, and shows no progress.
+const DIRECTORY_DEADLINE: Duration = Duration::from_secs(120);
 /// Larger objects are uploaded in parts of this size.
 const PART_BYTES: usize = 8 << 20;
-/// The number of parts that one upload has in flight.
+/// The number of parts that one upload has ready, and may have in flight.
 const CONCURRENT_PARTS: usize = 3;
 /// The length of a topic id in Base64.
 const TOPIC_ID_LENGTH: usize = 22;
@@ -41,10 +37,25 @@ const TOPIC_ID_LENGTH: usize = 22;
 /// # Errors
 /// Returns a message for the operator if an option is invalid, or if the directory does not exist.
 pub(crate) fn open(store: &Store) -> Result<Arc<dyn Bucket>, String> {
-    let objects = build(store).map_err(|error| format!("cannot use the store {store:?}: {}", describe(&error)))?;
-    let inode = store.root.starts_with('/').then(|| inode_of(&store.root)).flatten();
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    open_with(store, &Vec::from_iter(variables), STALL_TIMEOUT)
+}
+
+pub(super) fn open_with(
+    store: &Store,
+    variables: &Variables,
+    stall_timeout: Duration,
+) -> Result<Arc<dyn Bucket>, String> {
+    let objects = build(store, variables, stall_timeout)
+        .map_err(|error| format!("cannot use the store {store:?}: {}", describe(&error)))?;
+
+    let is_directory = store.root.starts_with('/');
+    let inode = is_directory.then(|| inode_of(&store.root)).flatten();
+    let transfers = Arc::new(Transfers::new(is_directory.then_some(DIRECTORY_DEADLINE), stall_timeout));
+
     let Store { root, key_prefix, .. } = store.clone();
-    Ok(Arc::new(ObjectBucket { root, key_prefix, inode, first_write: Arc::new(Once::new()), objects }))
+    Ok(Arc::new(ObjectBucket { root, key_prefix, inode, first_write: Arc::new(Once::new()), objects, transfers }))
 }
 
 /// Returns whether an entry of a store's directory has backups or tiered segments. Others may be any program's.
@@ -63,45 +74,6 @@ fn inode_of(dir: &str) -> Option<u64> {
     std::fs::metadata(dir).ok().map(|dir| dir.ino())
 }
 
-fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
-    // The builders have the same methods, but no common trait.
-    macro_rules! cloud {
-        ($builder:expr) => {{
-            // The HTTP client knows only the process's default provider. An embedding program may have set its own.
-            #[allow(deprecated, reason = "deprecated only because `ring` has no post-quantum key exchange")]
-            let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
-            let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..Default::default() };
-            let mut builder = $builder.with_url(&store.root).with_retry(retry);
-            for (name, value) in &store.options {
-                builder = builder.with_config(name.parse()?, value);
-            }
-            let endpoint = "endpoint".parse().ok().and_then(|key| builder.get_config_value(&key));
-            if endpoint.as_ref().is_some_and(|url| url.contains('@')) {
-                // Errors quote the endpoint.
-                let source = "the endpoint must not contain credentials".into();
-                return Err(object_store::Error::Generic { store: "configuration", source });
-            }
-            if endpoint.is_some_and(|url| url.starts_with("http://")) {
-                // The client fails on a system without certificate authorities, such as the container image.
-                let builder = builder.with_config("allow_http".parse()?, "true");
-                let without_tls = builder.clone().with_config("disable_system_certificates".parse()?, "true");
-                Box::new(builder.build().or_else(|_| without_tls.build())?)
-            } else {
-                Box::new(builder.build()?)
-            }
-        }};
-    }
-
-    Ok(match store.root.split_once("://") {
-        // Objects are deleted one at a time, and not every compatible store has DeleteObjects.
-        Some(("s3", _)) => cloud!(AmazonS3Builder::from_env().with_disable_bulk_delete(true)),
-        Some(("gs", _)) => cloud!(GoogleCloudStorageBuilder::from_env()),
-        Some(("az", _)) => cloud!(MicrosoftAzureBuilder::from_env()),
-        // A missing directory is not created, because its volume may just not be mounted.
-        _ => Box::new(LocalFileSystem::new_with_prefix(&store.root)?.with_fsync(true).with_automatic_cleanup(true)),
-    })
-}
-
 /// Describes an error and its causes. Of a store's XML response, keeps only the code and the message, because the rest
 /// can quote the request's credentials.
 fn describe(error: &(dyn Error + 'static)) -> String {
@@ -114,7 +86,13 @@ fn describe(error: &(dyn Error + 'static)) -> String {
 
     let Some((request, xml)) = text.split_once('<') else { return text };
     let element = |name| xml.split_once(&format!("<{name}>"))?.1.split(['<', '\n']).next();
-    format!("{request}{}", ["Code", "Message"].into_iter().filter_map(element).collect::<Vec<_>>().join(": "))
+    let reason = ["Code", "Message"].into_iter().filter_map(element).collect::<Vec<_>>().join(": ");
+
+    // A bucket with Object Lock asks for this header or for a checksum.
+    if reason.to_ascii_lowercase().contains("content-md5") {
+        return format!("{request}{reason}; add checksum_algorithm=sha256 to ottla.remote.storage.options");
+    }
+    format!("{request}{reason}")
 }
 
 struct ObjectBucket {
@@ -124,6 +102,7 @@ struct ObjectBucket {
     inode: Option<u64>,
     first_write: Arc<Once>,
     objects: Box<dyn ObjectStore>,
+    transfers: Arc<Transfers>,
 }
 
 impl fmt::Debug for ObjectBucket {
@@ -171,10 +150,11 @@ impl Operation<'_> {
     }
 
     async fn request<T>(self, request: impl Future<Output = object_store::Result<T>>) -> Outcome<T> {
-        match tokio::time::timeout(DEADLINE, request).await {
-            Ok(result) => result.or_else(|error| self.fail(&error)),
-            Err(error) => self.fail(&error),
-        }
+        self.outcome(self.0.transfers.request(request).await)
+    }
+
+    fn outcome<T>(self, result: object_store::Result<T>) -> Outcome<T> {
+        result.or_else(|error| self.fail(&error))
     }
 
     async fn collect(
@@ -223,37 +203,44 @@ impl ObjectBucket {
         let mut size_bytes = 0;
         while size_bytes <= PART_BYTES {
             let Some(bytes) = content.try_next().await? else {
-                return write.request(self.objects.put(&path, head.into_iter().collect())).await.map(drop);
+                let request = self.objects.put(&path, head.into_iter().collect());
+                return write.outcome(self.transfers.upload(size_bytes, request).await).map(drop);
             };
             size_bytes += bytes.len();
             head.push(bytes);
         }
 
         let parts = write.request(self.objects.put_multipart(&path)).await?;
-        let mut parts = WriteMultipart::new_with_chunk_size(parts, PART_BYTES);
+        let mut parts = WriteMultipart::new_with_chunk_size(self.transfers.in_parts(parts), PART_BYTES);
         head.into_iter().for_each(|bytes| parts.put(bytes));
 
         let written = async {
             while let Some(bytes) = content.try_next().await? {
-                write.request(parts.wait_for_capacity(CONCURRENT_PARTS)).await?;
+                write.outcome(parts.wait_for_capacity(CONCURRENT_PARTS).await)?;
                 parts.put(bytes);
             }
             Ok(())
         };
 
         if let Err(error) = written.await {
-            let _ = write.request(parts.abort()).await;
+            let _ = parts.abort().await;
             return Err(error);
         }
 
-        write.request(parts.finish()).await.map(drop)
+        write.outcome(parts.finish().await).map(drop)
     }
 }
 
 impl Bucket for ObjectBucket {
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BoxFuture<'a, Outcome<Option<Bytes>>> {
         let read = Operation(self, "read", key);
-        async move { read.request(self.download(&read.path().await?, range).map(if_found)).await }.boxed()
+        async move {
+            let path = read.path().await?;
+            // Records are always read by range.
+            let size_bytes = range.as_ref().map_or(0, |range| range.end.saturating_sub(range.start));
+            read.outcome(self.transfers.download(size_bytes, self.download(&path, range).map(if_found)).await)
+        }
+        .boxed()
     }
 
     fn put<'a>(&'a self, key: &'a str, content: BoxStream<'a, Outcome<Bytes>>) -> BoxFuture<'a, Outcome<()>> {
@@ -338,8 +325,6 @@ impl Bucket for ObjectBucket {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{BufRead as _, Write as _};
-
     use futures_util::{StreamExt as _, stream};
 
     use super::*;
@@ -380,7 +365,7 @@ mod tests {
     async fn only_the_unfinished_uploads_of_records_are_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store { root: dir.path().display().to_string(), key_prefix: String::new(), options: Vec::new() };
-        let library = build(&store).unwrap();
+        let library = build(&store, &[], STALL_TIMEOUT).unwrap();
         let tiered = format!("orders-{}/0/a.log", "A".repeat(TOPIC_ID_LENGTH));
         for key in ["ottla/packs/a.log", &tiered, "ottla/catalog/1", "foreign/a.log"] {
             library.put(&key.into(), "finished".into()).await.unwrap();
@@ -398,23 +383,6 @@ mod tests {
         assert_eq!(finished.len(), 4);
         let dirs: Vec<_> = unfinished.iter().map(|(_, path)| path.parent().unwrap()).collect();
         assert_eq!(dirs, [dir.path().join("foreign"), dir.path().join("ottla/catalog")]);
-    }
-
-    #[tokio::test]
-    async fn a_deletion_does_not_need_the_bulk_api() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let endpoint = format!("http://{}", listener.local_addr().unwrap());
-        let server = std::thread::spawn(move || {
-            let (mut stream, _) = listener.accept().unwrap();
-            let lines = io::BufReader::new(&stream).lines().map(Result::unwrap);
-            let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
-            stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
-            head
-        });
-        let options = vec![("endpoint".into(), endpoint), ("skip_signature".into(), "true".into())];
-        let bucket = open(&Store { root: "s3://b".into(), key_prefix: String::new(), options }).unwrap();
-        bucket.delete("key").await.unwrap();
-        assert_eq!(server.join().unwrap()[0], "DELETE /b/key HTTP/1.1");
     }
 
     #[tokio::test]

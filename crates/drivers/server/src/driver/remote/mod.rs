@@ -2,6 +2,11 @@
 
 mod bucket;
 mod long_names;
+mod settings;
+mod stalls;
+#[cfg(test)]
+mod tests;
+mod transfers;
 mod unfinished;
 
 use std::io;
