@@ -55,21 +55,19 @@ fn physical_memory_bytes() -> Option<u64> {
 fn cgroup_limit_bytes(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
     let mut limits = Vec::<u64>::new();
     for line in read(Path::new("/proc/self/cgroup"))?.lines() {
-        let (mount, cgroup, file) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
-            [_, "", cgroup] => ("/sys/fs/cgroup", cgroup, "memory.max"),
+        let (mount, cgroup, files): (_, _, &[&str]) = match line.splitn(3, ':').collect::<Vec<_>>()[..] {
+            // The kernel throttles a process above `memory.high`.
+            [_, "", cgroup] => ("/sys/fs/cgroup", cgroup, &["memory.max", "memory.high"]),
             [_, controllers, cgroup] if controllers.split(',').any(|it| it == "memory") => {
-                ("/sys/fs/cgroup/memory", cgroup, "memory.limit_in_bytes")
+                ("/sys/fs/cgroup/memory", cgroup, &["memory.limit_in_bytes"])
             }
             _ => continue,
         };
 
         for ancestor in Path::new(cgroup.trim_start_matches('/')).ancestors() {
+            let dir = Path::new(mount).join(ancestor);
             // Without a limit, the file is missing or contains `max`.
-            if let Some(text) = read(&Path::new(mount).join(ancestor).join(file))
-                && let Ok(limit) = text.trim().parse()
-            {
-                limits.push(limit);
-            }
+            limits.extend(files.iter().filter_map(|file| read(&dir.join(file))?.trim().parse::<u64>().ok()));
         }
     }
 
@@ -178,12 +176,15 @@ mod tests {
                 ("/sys/fs/cgroup/pods/memory.max", "900\n"),
                 ("/sys/fs/cgroup/pods/a/memory.max", "max\n"),
                 ("/sys/fs/cgroup/pods/b:1/memory.max", "200\n"),
+                ("/sys/fs/cgroup/pods/b:1/memory.high", "max\n"),
+                ("/sys/fs/cgroup/pods/c/memory.high", "300\n"),
                 ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "500\n"),
             ];
             platform::cgroup_limit_bytes(|path| files.iter().find(|it| path.as_os_str() == it.0).map(|it| it.1.into()))
         };
         assert_eq!(limit("0::/pods/a\n"), Some(900));
         assert_eq!(limit("0::/pods/b:1\n"), Some(200));
+        assert_eq!(limit("0::/pods/c\n"), Some(300));
         assert_eq!(limit("5:cpu:/pods/b:1\n4:memory:/docker/unmounted\n0::/\n"), Some(500));
         assert_eq!(limit("0::/\n"), None);
     }
