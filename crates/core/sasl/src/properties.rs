@@ -7,6 +7,9 @@ use crate::Mechanism;
 
 pub(crate) type Properties = BTreeMap<String, String>;
 
+const MSK_ADVICE: &str = "log in to Amazon MSK with SCRAM-SHA-512 or a certificate. MSK Serverless allows only IAM, so \
+                          Ottla cannot connect to it";
+
 const OAUTH_PACKAGE: &str = "org.apache.kafka.common.security.oauthbearer.";
 const LOGIN_HANDLERS: &[&str] = &["OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler"];
 
@@ -78,6 +81,10 @@ impl<'a> Property<'a> {
     /// Parses `name`, which is the value or one of its items.
     pub(crate) fn mechanism(self, name: &str) -> Result<Mechanism, SaslConfigError> {
         let name = name.to_ascii_uppercase();
+        if name == "AWS_MSK_IAM" {
+            return Err(self.error(format!("{name} is not supported; {MSK_ADVICE}")));
+        }
+
         Mechanism::from_name(&name).ok_or_else(|| {
             let name = if name == "GSSAPI" { "GSSAPI (Kerberos)" } else { &name };
             self.error(format!("{name} is not supported; use {}", mechanism_names()))
@@ -94,6 +101,11 @@ impl<'a> Property<'a> {
         let Some((_, built_in)) = CLASSES.iter().find(|(key, _)| *key == self.unprefixed_key()) else { return Ok(()) };
         if built_in.iter().any(|class| is_class(self.value, &format!("{OAUTH_PACKAGE}{class}"))) {
             return Ok(());
+        }
+
+        // MSK's IAM library also offers its login as OAUTHBEARER.
+        if self.value.contains("software.amazon.msk.auth.iam.") {
+            return Err(self.error(format!("Ottla cannot load the Java class {}; {MSK_ADVICE}", self.value)));
         }
 
         Err(self.error(format!(

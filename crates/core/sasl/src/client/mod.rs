@@ -7,7 +7,7 @@ mod token;
 use std::{fmt, mem};
 
 pub use config::{ClientConfig, KEYS, Login, TokenSource};
-pub use token::AccessToken;
+pub use token::{AccessToken, oauth_error};
 
 use crate::syntax::{GS2_HEADER, SEPARATOR};
 use crate::{Mechanism, random};

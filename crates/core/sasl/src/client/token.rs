@@ -6,6 +6,8 @@ use serde_json::Value;
 
 use crate::jwt::Jwt;
 
+const MAX_ERROR_CHARS: usize = 100;
+
 /// A bearer token. `Debug` omits the value.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AccessToken {
@@ -31,8 +33,8 @@ impl AccessToken {
         let response: Value = serde_json::from_slice(body).map_err(|_| "the token endpoint's response is not JSON")?;
         let text = |name: &str| response[name].as_str().filter(|text| !text.trim().is_empty());
         let Some(token) = text("access_token").or_else(|| text("id_token")).map(Self::from_text) else {
-            return Err(match text("error") {
-                Some(error) => format!("the token endpoint rejected the request: {}", error.escape_debug()),
+            return Err(match oauth_error(body) {
+                Some(error) => format!("the token endpoint rejected the request: {error}"),
                 None => "the token endpoint's response has no access_token".into(),
             });
         };
@@ -43,6 +45,15 @@ impl AccessToken {
         let expires_at_ms = seconds.map(|seconds| now_ms.saturating_add(seconds.saturating_mul(1000)));
         Ok(Self { expires_at_ms: expires_at_ms.or(token.expires_at_ms), ..token })
     }
+}
+
+/// Returns the code of an error response (RFC 6749, section 5.2), escaped for display. Its description is left out,
+/// because it may quote the credentials.
+#[must_use]
+pub fn oauth_error(body: &[u8]) -> Option<String> {
+    let response: Value = serde_json::from_slice(body).ok()?;
+    let code = response["error"].as_str().filter(|code| !code.trim().is_empty())?;
+    Some(code.escape_debug().take(MAX_ERROR_CHARS).collect())
 }
 
 impl fmt::Debug for AccessToken {

@@ -85,3 +85,14 @@ fn a_client_names_the_property_that_it_cannot_honor() {
         assert_eq!(error.key, line.split_once('=').unwrap().0);
     }
 }
+
+#[test]
+fn an_iam_login_says_that_msk_serverless_cannot_work() {
+    for (mechanism, handler) in
+        [("AWS_MSK_IAM", "IAMClientCallbackHandler"), ("OAUTHBEARER", "IAMOAuthBearerLoginCallbackHandler")]
+    {
+        let handler = format!("sasl.client.callback.handler.class=software.amazon.msk.auth.iam.{handler}");
+        let error = ClientConfig::from_properties(&properties(&format!("sasl.mechanism={mechanism}\n{handler}")));
+        assert!(error.unwrap_err().to_string().contains("MSK Serverless allows only IAM"), "{mechanism}");
+    }
+}

@@ -13,6 +13,7 @@ use hyper::http::request::Builder;
 use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use ottla_client_core::Address;
+use ottla_sasl::client::oauth_error;
 use ottla_tls::ClientTls;
 use percent_encoding::percent_decode_str;
 use tokio::task::spawn_blocking;
@@ -45,9 +46,13 @@ impl Failure {
         Self { reason, is_retriable: true }
     }
 
-    fn of_status(status: StatusCode) -> Self {
+    fn of_response(status: StatusCode, body: &[u8]) -> Self {
+        let reason = match oauth_error(body) {
+            Some(error) => format!("the status is {status}, with the error {error}"),
+            None => format!("the status is {status}"),
+        };
         let is_busy = matches!(status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS);
-        Self { reason: format!("the status is {status}"), is_retriable: is_busy || status.is_server_error() }
+        Self { reason, is_retriable: is_busy || status.is_server_error() }
     }
 }
 
@@ -144,8 +149,8 @@ async fn round_trip(mut sender: Sender, request: Request<Bytes>) -> Result<Bytes
 
     let (head, body) = sender.send_request(request.map(Full::new)).await.map_err(broken)?.into_parts();
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-    let body = body.map_err(|error| Failure::retriable(format!("cannot read the response: {error}")))?;
-    if head.status.is_success() { Ok(body.to_bytes()) } else { Err(Failure::of_status(head.status)) }
+    let body = body.map_err(|error| Failure::retriable(format!("cannot read the response: {error}")))?.to_bytes();
+    if head.status.is_success() { Ok(body) } else { Err(Failure::of_response(head.status, &body)) }
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
@@ -160,7 +165,14 @@ mod tests {
     fn only_an_unavailable_server_is_retried() {
         for (status, is_retriable) in [(302, false), (400, false), (401, false), (429, true), (500, true), (503, true)]
         {
-            assert_eq!(Failure::of_status(status.try_into().unwrap()).is_retriable, is_retriable, "{status}");
+            assert_eq!(Failure::of_response(status.try_into().unwrap(), b"").is_retriable, is_retriable, "{status}");
         }
+    }
+
+    #[test]
+    fn a_rejection_names_its_oauth_error_but_not_the_description() {
+        let body = br#"{"error":"invalid_client","error_description":"hunter2 is wrong"}"#;
+        let reason = Failure::of_response(StatusCode::UNAUTHORIZED, body).reason;
+        assert_eq!(reason, "the status is 401 Unauthorized, with the error invalid_client");
     }
 }
