@@ -206,6 +206,19 @@ def test_external_without_authentication(runtime):
         release.apply(security={}, external={})
 
 
+def test_cloud_identity(runtime):
+    """The API server admits a pod only if its service account exists."""
+    release = Release(runtime)
+    role, label = {"eks.amazonaws.com/role-arn": "role"}, "azure.workload.identity/use"
+    release.apply(security=OPEN, serviceAccount={"create": True, "annotations": role}, podLabels={label: True})
+    release.wait_for(PODS)
+
+    pod = release.api.call("GET", f"{CORE}/pods/ottla-0")
+    account = release.api.call("GET", f"{CORE}/serviceaccounts/{pod['spec']['serviceAccountName']}")
+    assert pod["metadata"]["labels"][label] == "true"
+    assert role.items() <= account["metadata"]["annotations"].items()
+
+
 def test_tls(runtime):
     release = SecureRelease(runtime)
     with pytest.raises(HarnessError, match="AUTHORIZATION_FAILED"):

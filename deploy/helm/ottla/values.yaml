@@ -80,6 +80,17 @@ resources:
     cpu: 500m
     memory: 1Gi
 
+# The identity of the nodes, to which a cloud binds its role for the object store. By default, they have the
+# namespace's account, which other pods share.
+serviceAccount:
+  create: false
+  # The name of an existing account, or of the one to create. By default, that has the name of the StatefulSet.
+  name: ""
+  # Annotations of a created account. Example: {eks.amazonaws.com/role-arn: "arn:aws:iam::111122223333:role/ottla"}
+  annotations: {}
+
+# Further labels of the nodes. Example: {azure.workload.identity/use: "true"}
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

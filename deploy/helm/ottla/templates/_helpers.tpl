@@ -10,6 +10,11 @@
 {{ include "ottla.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* The service account of the nodes. Empty for the namespace's default. */}}
+{{- define "ottla.serviceAccount" -}}
+{{ .Values.serviceAccount.name | default (ternary (include "ottla.name" .) "" .Values.serviceAccount.create) }}
+{{- end }}
+
 {{- define "ottla.selector" -}}
 app.kubernetes.io/name: ottla
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -115,6 +120,9 @@ volumeMounts:
 {{- end -}}
 {{- if and .Values.restore.from (has .Values.clusterId (list "" .Values.restore.from)) -}}
 {{- fail "restore.from needs a new clusterId; see `ottla docs operate/recover-deployment`" -}}
+{{- end -}}
+{{- if and .Values.serviceAccount.annotations (not .Values.serviceAccount.create) -}}
+{{- fail "serviceAccount.annotations needs serviceAccount.create" -}}
 {{- end -}}
 {{- include "ottla.validateSecurity" . -}}
 {{- if .Values.external.type }}{{ include "ottla.validateExternal" . }}{{ end -}}

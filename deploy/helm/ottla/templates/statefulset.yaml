@@ -21,6 +21,9 @@ spec:
   template:
     metadata:
       labels: {{- include "ottla.podLabels" . | nindent 8 }}
+        {{- range $key, $value := .Values.podLabels }}
+        {{ $key }}: {{ $value | quote }}
+        {{- end }}
       annotations:
         checksum/config: {{ include "ottla.properties" . | sha256sum | quote }}
         {{- if .Values.external.type }}
@@ -30,6 +33,10 @@ spec:
     spec:
       # A graceful shutdown may take 80 s.
       terminationGracePeriodSeconds: 120
+      {{- with include "ottla.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
+      # The nodes do not use Kubernetes' API. A cloud's identity mounts a token of its own.
       automountServiceAccountToken: false
       # Disabled, because a Service named ottla would inject OTTLA_* variables, which look like Ottla's settings.
       enableServiceLinks: false
