@@ -7,6 +7,7 @@ use std::{io, iter};
 
 use bytes::{Bytes, BytesMut};
 use hyper::Request;
+use hyper::header::RETRY_AFTER;
 use ottla_client::transport::Connector;
 use ottla_tls::rustls::crypto::ring;
 use ottla_tls::rustls::{ClientConfig, RootCertStore};
@@ -23,6 +24,8 @@ const TIMEOUT_MARGIN: Duration = Duration::from_millis(10);
 pub(crate) struct Response {
     pub(crate) status: StatusCode,
     pub(crate) body: Bytes,
+    /// The header `Retry-After`, if it is a number of seconds.
+    pub(crate) retry_after: Option<Duration>,
 }
 
 /// Why a server gave no response.
@@ -88,7 +91,8 @@ async fn exchange(client: &Client, request: Request<Bytes>) -> Result<Response, 
         body.extend_from_slice(&chunk);
     }
 
-    Ok(Response { status: response.status(), body: body.freeze() })
+    let seconds = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
+    Ok(Response { status: response.status(), body: body.freeze(), retry_after: seconds.map(Duration::from_secs) })
 }
 
 impl From<reqwest::Error> for HttpError {

@@ -71,7 +71,7 @@ impl Server {
             message: String,
         }
 
-        let Response { status, body } = match Box::pin(self.send(method, path, body, timeout)).await {
+        let Response { status, body, .. } = match Box::pin(self.send(method, path, body, timeout)).await {
             Ok(response) => response,
             Err(HttpError::Invalid(reason)) => {
                 return Err(self.error(Failure::Invalid, format!("cannot be sent this request: {reason}")));

@@ -1,6 +1,6 @@
 //! Copies the source's schemas into the destination's registry.
 
-use ottla_operations::registry::{Import, ImportPlan, Registry};
+use ottla_operations::registry::{Import, ImportPlan, Registry, Unresolved, UsedSchemas};
 
 use crate::context::Context;
 use crate::endpoints::{Endpoints, RegistryArgs};
@@ -20,6 +20,14 @@ impl Schemas {
     pub(super) async fn plan(&mut self, cx: &Context) -> Result<ImportPlan> {
         let mut destination = self.connect(cx).await?;
         Ok(self.import.plan(&mut destination).await?)
+    }
+
+    /// Compares the registries, and returns the `used` schemas that no copy would give the destination.
+    pub(super) async fn verify(&mut self, used: &UsedSchemas, cx: &Context) -> Result<(ImportPlan, Vec<Unresolved>)> {
+        let mut destination = self.connect(cx).await?;
+        let plan = self.import.plan(&mut destination).await?;
+        let unresolved = self.import.find_unresolved(&mut destination, &plan, used).await?;
+        Ok((plan, unresolved))
     }
 
     /// Keeps the destination from issuing the ids of the last plan, or those that follow them. Each copy does so too.

@@ -1,17 +1,21 @@
 //! `ottla mirror verify`.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use clap::Args;
 use ottla_client::TopicPartition;
 use ottla_mirror::{Comparison, Difference, Phase};
+use ottla_operations::registry::{Field, ImportPlan, Unresolved, UsedSchemas};
 use ottla_operations::text::{abbreviate, plural};
 use serde::Serialize;
 
 use super::driver::{Driver, parse_name};
+use super::schemas::Schemas;
 use super::source::SourceArgs;
 use crate::context::Context;
+use crate::endpoints::RegistryArgs;
 use crate::error::{Error, Exit, Result};
 use crate::output::{Cell, Report, Table};
 
@@ -20,6 +24,8 @@ pub(super) struct VerifyArgs {
     /// The name of the mirror.
     #[arg(value_parser = parse_name)]
     name: String,
+    #[command(flatten)]
+    registry: RegistryArgs,
     #[command(flatten)]
     source: SourceArgs,
 }
@@ -32,6 +38,18 @@ struct TopicComparison {
     compacted: u64,
     lag: u64,
     differences: Vec<String>,
+    /// The schemas that its records use, and that only the source's registry resolves.
+    unresolved_schemas: Vec<String>,
+}
+
+/// The result for the registries.
+#[derive(Debug, Default)]
+struct SchemaComparison {
+    /// Absent if they were not compared.
+    summary: Option<String>,
+    warnings: Vec<String>,
+    conflicts: Vec<String>,
+    unresolved: Vec<Unresolved>,
 }
 
 pub(super) async fn run(args: VerifyArgs, cx: &Context) -> Result<()> {
@@ -41,29 +59,107 @@ pub(super) async fn run(args: VerifyArgs, cx: &Context) -> Result<()> {
     let status = ottla_mirror::status(&driver, &args.name).await?;
     source.check(&admin).await?;
 
+    let is_promoted = status.phase == Phase::Promoted;
+    let schemas =
+        if status.settings.copies_schemas { source.schemas(Some(&status), args.registry, cx) } else { Ok(None) };
+    let used = RefCell::new(UsedSchemas::default());
+
     driver.show_progress("Comparing");
-    let comparisons = ottla_mirror::verify(&driver, &args.name).await?;
+    let comparisons = ottla_mirror::verify(&driver, &args.name, |partition, key, value, headers| {
+        if matches!(schemas, Ok(Some(_))) {
+            let mut used = used.borrow_mut();
+            used.add(&partition.topic, Field::Key, key, headers);
+            used.add(&partition.topic, Field::Value, value, headers);
+        }
+    });
+    let comparisons = comparisons.await?;
     driver.hide_progress();
 
-    let remedy = remedy(status.phase == Phase::Promoted, comparisons.values());
-    let topics = by_topic(comparisons);
+    let schemas = match schemas {
+        Ok(Some(schemas)) if is_promoted => compare_promoted_schemas(schemas, cx).await,
+        Ok(Some(schemas)) => compare_schemas(schemas, &used.into_inner(), cx).await?,
+        Ok(None) => SchemaComparison::default(),
+        // The records can be compared without the source's registry.
+        Err(error) => SchemaComparison::skipped(&error),
+    };
+
+    let remedy = remedy(is_promoted, comparisons.values());
+    let topics = by_topic(comparisons, &schemas.unresolved);
     let differences = Vec::from_iter(topics.iter().flat_map(|topic| topic.differences.clone()));
-    let mut report = Report::new("MirrorComparison", &topics);
-    if status.phase != Phase::Promoted {
+    let mut report = Report::new("MirrorComparison", &topics).with_warnings(&schemas.warnings);
+    if !is_promoted {
         let table =
             Table::new(["TOPIC", "EQUAL", "COMPACTED SINCE", "NOT COPIED YET", "RESULT"], topics.iter().map(row));
         report = report.table(table).with_warnings(status.problems.iter().map(ToString::to_string));
     } else if differences.is_empty() {
         report = report.text("The source has received no records since the promotion.");
     }
+    if let Some(summary) = &schemas.summary {
+        report = report.text(summary);
+    }
     cx.print(&report)?;
 
     if differences.is_empty() {
-        return Ok(());
+        return schemas.check();
     }
     let error =
         Error::new(Exit::CheckFailed, format!("the source differs in {}", plural(differences.len(), "partition")));
     Err(error.why(abbreviate(&differences)).hint(remedy))
+}
+
+/// A version that is not copied yet is no difference, like a record. The promotion copies it at the latest.
+async fn compare_schemas(mut schemas: Schemas, used: &UsedSchemas, cx: &Context) -> Result<SchemaComparison> {
+    let (plan, unresolved) = Box::pin(schemas.verify(used, cx)).await?;
+
+    let mut warnings = Vec::from_iter(plan.warning());
+    if plan.missing_versions() > 0 {
+        warnings.push(format!("not copied yet: {}", plural(plan.missing_versions(), "schema version")));
+    }
+    Ok(SchemaComparison { summary: Some(summarize(&plan)), warnings, conflicts: plan.conflicts, unresolved })
+}
+
+/// Only warns, because both registries may rightly have changed since the promotion, and the source's may be gone.
+async fn compare_promoted_schemas(mut schemas: Schemas, cx: &Context) -> SchemaComparison {
+    let plan = match Box::pin(schemas.plan(cx)).await {
+        Ok(plan) => plan,
+        Err(error) => return SchemaComparison::skipped(&error),
+    };
+
+    let mut warnings = Vec::new();
+    let count = plan.missing_versions() + plan.conflicts.len();
+    if count > 0 {
+        warnings.push(format!(
+            "the source's registry has {} that this cluster's lacks; find out which application registers there",
+            plural(count, "schema version")
+        ));
+    }
+    SchemaComparison { summary: Some(summarize(&plan)), warnings, ..SchemaComparison::default() }
+}
+
+fn summarize(plan: &ImportPlan) -> String {
+    format!("Compared the schemas of {}.", plural(plan.subjects, "subject"))
+}
+
+impl SchemaComparison {
+    fn skipped(error: &Error) -> Self {
+        Self { warnings: vec![format!("the schemas were not compared: {error}")], ..Self::default() }
+    }
+
+    fn check(&self) -> Result<()> {
+        if !self.conflicts.is_empty() {
+            let error = Error::new(Exit::CheckFailed, "this cluster's registry has other schemas than the source's");
+            return Err(error.why(abbreviate(&self.conflicts)).hint("delete them permanently in this cluster"));
+        }
+
+        if !self.unresolved.is_empty() {
+            let error = Error::new(Exit::CheckFailed, "copied records use schemas that the mirror cannot copy");
+            return Err(error.why(abbreviate(&self.unresolved)).hint(
+                "the source resolves these ids, but lists no version with them. Let its user read all subjects, or \
+                 register the schemas again there",
+            ));
+        }
+        Ok(())
+    }
 }
 
 fn remedy<'a>(is_promoted: bool, mut comparisons: impl Iterator<Item = &'a Comparison>) -> &'static str {
@@ -76,7 +172,7 @@ fn remedy<'a>(is_promoted: bool, mut comparisons: impl Iterator<Item = &'a Compa
     }
 }
 
-fn by_topic(comparisons: BTreeMap<TopicPartition, Comparison>) -> Vec<TopicComparison> {
+fn by_topic(comparisons: BTreeMap<TopicPartition, Comparison>, unresolved: &[Unresolved]) -> Vec<TopicComparison> {
     let mut topics = BTreeMap::new();
     for (partition, comparison) in comparisons {
         let new = || TopicComparison { topic: Arc::clone(&partition.topic), ..TopicComparison::default() };
@@ -89,11 +185,17 @@ fn by_topic(comparisons: BTreeMap<TopicPartition, Comparison>) -> Vec<TopicCompa
             sums.differences.push(format!("{partition}: {difference}"));
         }
     }
+
+    for schema in unresolved {
+        let sums = topics.get_mut(&schema.topic).expect("its records have been compared");
+        sums.unresolved_schemas.push(schema.to_string());
+    }
     topics.into_values().collect()
 }
 
 fn row(topic: &TopicComparison) -> [Cell; 5] {
-    let result = if topic.differences.is_empty() { Cell::from("equal").good() } else { Cell::from("different").bad() };
+    let is_equal = topic.differences.is_empty() && topic.unresolved_schemas.is_empty();
+    let result = if is_equal { Cell::from("equal").good() } else { Cell::from("different").bad() };
     [
         topic.topic.to_string().into(),
         Cell::count(topic.equal),

@@ -16,12 +16,12 @@ use super::{Definition, Error, ErrorKind, Registry, Result, SubjectVersion};
 /// The cache is emptied when it has this many schemas.
 const CACHED_SCHEMAS_MAX: usize = 1_000;
 /// The maximum number of failed lookups per topic and interval, counted separately for keys and values.
-const FAILED_LOOKUPS_MAX: usize = 16;
+pub(super) const FAILED_LOOKUPS_MAX: usize = 16;
 /// How long failed lookups are remembered.
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A part of a record that can have a schema.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Field {
     /// The record's key.
     Key,

@@ -54,6 +54,11 @@ impl HttpClient {
         Self { owner: Some(owner), ..self }
     }
 
+    /// Returns the server that responded most recently.
+    pub(super) fn url(&self) -> &Url {
+        &self.urls[0]
+    }
+
     /// Drops all servers but the one that responded most recently, and returns its URL.
     pub(super) fn pin_server(&mut self) -> &Url {
         self.urls.truncate(1);

@@ -4,17 +4,24 @@
 //! means something else in the destination is an error. A subject is in `IMPORT` mode only while it is written.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
 
 use hyper::Method;
+use ottla_schema::wire::SchemaKey;
 use serde::Deserialize as _;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};
 
+use super::decoder::FAILED_LOOKUPS_MAX;
+use super::listing::{mode, own_modes, subjects, versions};
 use super::references::context_prefix;
-use super::{Entry, Error, ErrorKind, Registry, Result, escape, if_found, qualified_subject, unexpected_response};
+use super::source::Pacer;
+use super::{
+    Entry, Error, ErrorKind, Field, Registry, Result, UsedSchemas, escape, if_found, qualified_subject,
+    unexpected_response,
+};
 
-/// Selects the subjects of all contexts.
-const ALL_CONTEXTS: &str = "subjectPrefix=%3A*%3A";
 /// The fields of a version that define it, besides its number.
 const FIELDS: [&str; 6] = ["id", "schema", "schemaType", "references", "metadata", "ruleSet"];
 
@@ -55,11 +62,19 @@ struct Version {
     body: Value,
 }
 
-/// The version numbers of a subject.
-#[derive(Debug, Default)]
-struct Versions {
-    all: Vec<i32>,
-    live: Vec<i32>,
+/// A schema that records use, that the source resolves, and that no import gives the destination.
+#[derive(Debug)]
+pub struct Unresolved {
+    /// The topic of the records.
+    pub topic: Arc<str>,
+    field: Field,
+    key: SchemaKey,
+}
+
+impl fmt::Display for Unresolved {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in the {}s of {}", self.key, self.field.name(), self.topic)
+    }
 }
 
 impl ImportPlan {
@@ -78,6 +93,16 @@ impl ImportPlan {
 
         let versions = crate::text::abbreviate(&self.extra);
         Some(format!("the source has no {versions}; if it has deleted them, run `ottla schema delete` here too"))
+    }
+
+    /// Returns whether the plan copies the schema that the source has for `key`.
+    fn copies(&self, key: SchemaKey, schema: &Entry) -> bool {
+        let has_key = |entry: &Entry| match key {
+            SchemaKey::Id(id) => entry.id == Some(id),
+            // It is a hash of the schema.
+            SchemaKey::Guid(_) => true,
+        };
+        self.missing.values().any(|version| has_key(&version.entry) && is_same_schema(&version.entry, schema))
     }
 
     /// Returns the missing versions by id, but each after those that it references.
@@ -108,6 +133,7 @@ impl Import {
     /// Prepares to copy `source`, which is only read.
     #[must_use]
     pub fn new(source: Registry) -> Self {
+        let source = Registry { pacer: Some(Pacer::default()), ..source };
         Self { source, copied: BTreeSet::new(), max_ids: BTreeMap::from([(context_prefix(""), 0)]) }
     }
 
@@ -116,8 +142,7 @@ impl Import {
     /// # Errors
     /// Either cannot be read.
     pub async fn plan(&mut self, destination: &mut Registry) -> Result<ImportPlan> {
-        let names =
-            subjects(&mut self.source).await.map_err(|error| error.context("cannot read the source's schemas"))?;
+        let names = subjects(&mut self.source).await?;
         let mut plan = ImportPlan { subjects: names.len(), ..ImportPlan::default() };
 
         // A subject that the source has deleted permanently is no longer listed.
@@ -151,6 +176,46 @@ impl Import {
         self.read_max_ids().await?;
         plan.names = names;
         Ok(plan)
+    }
+
+    /// Returns the `used` schemas that a consumer finds in the source, but would not find in the destination even after
+    /// `plan`. Make the plan after the records are read, so that it has their schemas.
+    ///
+    /// An id that the source cannot resolve is no loss, and most likely the start of a binary record.
+    ///
+    /// # Errors
+    /// Either registry cannot be read.
+    pub async fn find_unresolved(
+        &mut self,
+        destination: &mut Registry,
+        plan: &ImportPlan,
+        used: &UsedSchemas,
+    ) -> Result<Vec<Unresolved>> {
+        let mut unresolved = Vec::new();
+        for (topic, field, keys) in used.by_field() {
+            let subject = format!("{topic}-{}", field.name());
+            let mut failed_lookups = 0;
+
+            for key in keys {
+                let original = match resolve(&mut self.source, key, &subject).await {
+                    Ok(original) => original,
+                    Err(error) if is_unknown_key(&error) && failed_lookups < FAILED_LOOKUPS_MAX => {
+                        failed_lookups += 1;
+                        continue;
+                    }
+                    Err(error) if is_unknown_key(&error) => break,
+                    Err(error) => return Err(error),
+                };
+
+                let copy = if_found(resolve(destination, key, &subject).await)?;
+                let is_copied = copy.is_some_and(|copy| is_same_schema(&copy, &original));
+                if !is_copied && !plan.copies(key, &original) {
+                    unresolved.push(Unresolved { topic: Arc::clone(topic), field, key });
+                }
+            }
+        }
+
+        Ok(unresolved)
     }
 
     /// Makes the destination issue only ids far above those that the last plan has seen. If the source is lost, records
@@ -209,7 +274,11 @@ impl Import {
         importing.end(destination).await?;
         written?;
 
-        self.copy_settings(destination, &plan.names).await
+        self.copy_settings(destination, &plan.names).await?;
+
+        // Further passes only follow the source, and nothing waits for them.
+        self.source.pacer.get_or_insert_default().slow_down();
+        Ok(())
     }
 
     /// Imports and deletes versions.
@@ -264,9 +333,7 @@ impl Import {
             return Ok(());
         }
 
-        // Each context has its own ids.
-        let path = format!("/schemas/ids/{id}?subject={}", escape(subject));
-        match if_found(destination.get::<Entry>(&path).await)? {
+        match if_found(resolve(destination, SchemaKey::Id(id), subject).await)? {
             Some(other) if !is_same_schema(&other, &original.entry) => plan.conflicts.push(format!("id {id}")),
             Some(_) | None => _ = plan.missing.insert(name.clone(), original),
         }
@@ -276,7 +343,8 @@ impl Import {
     /// Gives each subject the config and the mode that it has in the source. The destination keeps its global
     /// config and those of its contexts, so a subject gets the level that it inherits as its own if the two differ.
     async fn copy_settings(&mut self, destination: &mut Registry, subjects: &[String]) -> Result<()> {
-        for subject in subjects {
+        let own_modes = own_modes(&mut self.source, subjects).await?;
+        for (subject, own_mode) in subjects.iter().zip(own_modes) {
             let path = format!("/config/{}", escape(subject));
             let mut config = if_found(self.source.get::<Map<_, _>>(&path).await)?.unwrap_or_default();
             let level = effective_level(&mut self.source, subject).await?;
@@ -294,9 +362,8 @@ impl Import {
             }
 
             // This also ends an import that was interrupted.
-            let mode = mode(&mut self.source, subject).await?;
-            if mode != self::mode(destination, subject).await? {
-                set_mode(destination, subject, mode.as_deref()).await?;
+            if own_mode != mode(destination, subject).await? {
+                set_mode(destination, subject, own_mode.as_deref()).await?;
             }
         }
 
@@ -341,19 +408,18 @@ async fn set_mode(destination: &mut Registry, subject: &str, mode: Option<&str>)
     result.map_err(|error| error.context(format!("cannot set the mode of subject \"{subject}\"")))
 }
 
-/// Lists all subjects, including soft-deleted ones. A registry without contexts takes the wildcard for a prefix.
-async fn subjects(registry: &mut Registry) -> Result<Vec<String>> {
-    let mut subjects: BTreeSet<String> = registry.get("/subjects?deleted=true").await?;
-    subjects.extend(registry.get::<Vec<String>>(&format!("/subjects?deleted=true&{ALL_CONTEXTS}")).await?);
-    Ok(subjects.into_iter().collect())
+/// Looks a schema up as a deserializer does. Each context has its own ids, and `subject` selects the context.
+async fn resolve(registry: &mut Registry, key: SchemaKey, subject: &str) -> Result<Entry> {
+    match key {
+        SchemaKey::Id(id) => registry.get(&format!("/schemas/ids/{id}?subject={}", escape(subject))).await,
+        SchemaKey::Guid(guid) => registry.get(&format!("/schemas/guids/{guid}")).await,
+    }
 }
 
-async fn versions(registry: &mut Registry, subject: &str) -> Result<Versions> {
-    let path = format!("/subjects/{}/versions", escape(subject));
-    let Some(all) = if_found(registry.get(&format!("{path}?deleted=true")).await)? else {
-        return Ok(Versions::default());
-    };
-    Ok(Versions { all, live: if_found(registry.get(&path).await)?.unwrap_or_default() })
+/// A registry may also reject an arbitrary id, deny access to it, or have no route for GUIDs.
+const fn is_unknown_key(error: &Error) -> bool {
+    use ErrorKind::{Invalid, NotAuthorized, NotFound, UnexpectedResponse};
+    matches!(error.kind, NotFound | Invalid | NotAuthorized | UnexpectedResponse)
 }
 
 async fn version(registry: &mut Registry, (subject, number): &Name) -> Result<Option<Version>> {
@@ -376,16 +442,6 @@ async fn effective_level(registry: &mut Registry, subject: &str) -> Result<Value
         None => registry.get("/config").await?,
     };
     Ok(config["compatibilityLevel"].take())
-}
-
-/// Returns a subject's own mode.
-async fn mode(registry: &mut Registry, subject: &str) -> Result<Option<String>> {
-    match registry.get::<Value>(&format!("/mode/{}", escape(subject))).await {
-        Ok(response) => Ok(response["mode"].as_str().map(str::to_owned)),
-        // Some registries have no modes.
-        Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::UnexpectedResponse) => Ok(None),
-        Err(error) => Err(error),
-    }
 }
 
 /// Registries store the same schema with different white space.

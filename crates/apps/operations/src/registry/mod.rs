@@ -8,12 +8,15 @@ mod error;
 mod file;
 mod http;
 mod import;
+mod listing;
 mod model;
 mod owner;
 mod references;
 mod response;
 mod security;
+mod source;
 mod url;
+mod used;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,7 +39,7 @@ pub use self::encoder::Encoder;
 pub use self::error::{Error, ErrorKind, Result};
 pub use self::file::{format_of, parse_format, read_schema_file};
 use self::http::HttpClient;
-pub use self::import::{Import, ImportPlan};
+pub use self::import::{Import, ImportPlan, Unresolved};
 pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVersion, Verdict, Version, pretty};
 pub use self::owner::Brokers;
 use self::owner::Owner;
@@ -44,7 +47,9 @@ pub use self::references::{Unregistered, qualified_subject};
 pub use self::response::unexpected_response;
 use self::security::connector;
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
+use self::source::Pacer;
 pub use self::url::Url;
+pub use self::used::UsedSchemas;
 use crate::http::Response;
 use crate::responsive::registry_outage;
 
@@ -59,6 +64,8 @@ pub struct Registry {
     transport: Transport,
     /// See [`Self::abandoning_in_outage`].
     admin: Option<Admin>,
+    /// Set for the source of an [`Import`].
+    pacer: Option<Pacer>,
 }
 
 #[derive(Debug)]
@@ -100,7 +107,11 @@ impl Registry {
         let scheme = if connector(properties)?.protocol().uses_tls() { "https" } else { "http" };
         let guessed = Url::defaults(scheme, bootstrap_servers);
         let client = HttpClient::new(&guessed, Location::Brokers, properties, timeout)?;
-        Ok(Self { transport: Transport::Http(Box::new(client.owned_by(Owner::new(brokers)))), admin: None })
+        Ok(Self {
+            transport: Transport::Http(Box::new(client.owned_by(Owner::new(brokers)))),
+            admin: None,
+            pacer: None,
+        })
     }
 
     /// Creates a client for the comma-separated `urls`. `properties` holds both Kafka client and registry settings.
@@ -111,13 +122,13 @@ impl Registry {
         timeout: Duration,
     ) -> Result<Self> {
         let client = HttpClient::new(urls, location, properties, timeout)?;
-        Ok(Self { transport: Transport::Http(Box::new(client)), admin: None })
+        Ok(Self { transport: Transport::Http(Box::new(client)), admin: None, pacer: None })
     }
 
     /// Returns a client for a registry in this process. The registry applies its own timeout.
     #[must_use]
     pub const fn in_process(registry: Box<dyn InProcess>) -> Self {
-        Self { transport: Transport::InProcess(registry), admin: None }
+        Self { transport: Transport::InProcess(registry), admin: None, pacer: None }
     }
 
     /// Returns a client whose requests fail with [`ErrorKind::TimedOut`] as soon as `admin` finds a
@@ -228,6 +239,12 @@ impl Registry {
 
     /// Sends a GET request. Subjects in `path` must be escaped with [`escape`].
     pub async fn get<T: DeserializeOwned>(&mut self, path: &str) -> Result<T> {
+        if let (Some(pacer), Transport::Http(client)) = (&mut self.pacer, &mut self.transport) {
+            let response = pacer.get(client, path).boxed().await;
+            return response
+                .and_then(|response| response::parse(&response))
+                .map_err(|error| source::name(error, client));
+        }
         self.call(Method::GET, path, Bytes::new()).await
     }
 
@@ -267,7 +284,7 @@ impl Transport {
                 let request =
                     Request::builder().method(method).uri(path).header(header::CONTENT_TYPE, http::MEDIA_TYPE);
                 let (status, body) = registry.call(request.body(body).map_err(http::invalid_request)?).await;
-                Ok(Response { status, body })
+                Ok(Response { status, body, retry_after: None })
             }
         }
     }

@@ -21,7 +21,7 @@ pub fn unexpected_response() -> Error {
     Error::new(ErrorKind::UnexpectedResponse, "the response does not follow the schema registry API")
 }
 
-fn rejection(response: &Response) -> Error {
+pub(super) fn rejection(response: &Response) -> Error {
     #[derive(Deserialize)]
     struct Body {
         error_code: u32,

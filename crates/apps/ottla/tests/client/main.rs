@@ -28,6 +28,7 @@ mod doctor;
 mod examples;
 mod failures;
 mod mirror;
+mod mirror_schemas;
 mod mirror_state;
 mod produce;
 mod producer;

@@ -5,6 +5,7 @@ mod survivors;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ids::Offset;
@@ -13,7 +14,7 @@ use self::survivors::Survivors;
 use crate::client::{Client, all};
 use crate::environment::{Environment, Event};
 use crate::error::Result;
-use crate::log::{Entry, LogReader};
+use crate::log::{Entry, Kind, LogReader};
 use crate::state::{Phase, State};
 use crate::state_topic::Reader;
 
@@ -55,9 +56,15 @@ pub enum Difference {
 /// After a promotion, applications change the copies, and so do retention and compaction. This then checks only that
 /// the source has received nothing since.
 ///
+/// Calls `on_record` with the partition, the key, the value and the headers of each copied record that it compares.
+///
 /// # Errors
 /// The mirror does not exist, or a partition cannot be read.
-pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicPartition, Comparison>> {
+pub async fn verify(
+    env: &dyn Environment,
+    name: &str,
+    on_record: impl Fn(&TopicPartition, Option<&[u8]>, Option<&[u8]>, &[(Bytes, Option<Bytes>)]),
+) -> Result<BTreeMap<TopicPartition, Comparison>> {
     let reader = Reader::new(env, name);
     let state = reader.state().await?;
     let source = Client::source(env);
@@ -80,7 +87,9 @@ pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicP
     let total = state.partitions().map(|(_, state)| state.end.distance_from(state.source_start)).sum();
     let logs = partitions.into_iter().zip(originals.into_iter().zip(copies));
     let comparisons = stream::iter(logs).map(async |(partition, (original, copy))| {
-        let comparison = compare(original, copy, |offsets| env.notify(Event::Compared { offsets, total })).await;
+        let on_progress = |offsets| env.notify(Event::Compared { offsets, total });
+        let on_record = |it: &Entry| on_record(&partition, it.key.as_deref(), it.value.as_deref(), &it.headers);
+        let comparison = compare(original, copy, on_progress, on_record).await;
         comparison.map(|comparison| (partition, comparison))
     });
     let mut comparisons: BTreeMap<_, _> = comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
@@ -91,7 +100,12 @@ pub async fn verify(env: &dyn Environment, name: &str) -> Result<BTreeMap<TopicP
     Ok(comparisons)
 }
 
-async fn compare(mut source: LogReader<'_>, mut copy: LogReader<'_>, on_progress: impl Fn(u64)) -> Result<Comparison> {
+async fn compare(
+    mut source: LogReader<'_>,
+    mut copy: LogReader<'_>,
+    on_progress: impl Fn(u64),
+    on_record: impl Fn(&Entry),
+) -> Result<Comparison> {
     let mut comparison =
         Comparison { lag: source.end.distance_from(copy.end.max(source.start)), ..Comparison::default() };
     let mut survivors = Survivors::default();
@@ -107,6 +121,10 @@ async fn compare(mut source: LogReader<'_>, mut copy: LogReader<'_>, on_progress
         }
 
         let Some(entry) = copy.peek() else { break };
+        if !matches!(entry.kind, Kind::Control(_)) {
+            on_record(entry);
+        }
+
         let offset = entry.offset;
         match source.peek() {
             Some(original) if original.offset < offset => {

@@ -261,8 +261,9 @@ impl Mirroring {
             return Ok(());
         }
 
-        let result =
-            self.testbed.execute(COMMAND_MAX_US, async |transport| ottla_mirror::verify(transport, NAME).await)?;
+        let result = self
+            .testbed
+            .execute(COMMAND_MAX_US, async |transport| ottla_mirror::verify(transport, NAME, |_, _, _, _| {}).await)?;
         for (partition, comparison) in result.and_then(Result::ok).unwrap_or_default() {
             let topic = &*partition.topic;
             let may_differ =

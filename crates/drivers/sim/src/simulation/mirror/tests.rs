@@ -74,7 +74,7 @@ impl Running {
         let verify = self
             .mirroring
             .testbed
-            .execute(60 * SECOND_US, async |transport| ottla_mirror::verify(transport, NAME).await);
+            .execute(60 * SECOND_US, async |transport| ottla_mirror::verify(transport, NAME, |_, _, _, _| {}).await);
         let comparisons = verify.unwrap().unwrap().unwrap().into_iter();
         comparisons
             .filter_map(|(partition, comparison)| Some((partition.topic.to_string(), comparison.difference?)))
