@@ -45,8 +45,9 @@ enum Command {
     Status(status::StatusArgs),
     /// Compare the copies with the source, record by record.
     ///
-    /// The mirror can keep running. After a promotion, this checks only that the source has received nothing since.
-    /// The command exits with 10 if it finds a difference.
+    /// If the mirror copies schemas, this also compares them, and looks up the schema ids of the records. The mirror
+    /// can keep running. After a promotion, this checks only that the source has received nothing since. The command
+    /// exits with 10 if it finds a difference.
     #[command(after_help = examples(&["ottla mirror verify shop --source-profile old"]))]
     Verify(verify::VerifyArgs),
     /// End a mirror, and show its topics to clients.

@@ -11,11 +11,11 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::runtime::{Builder, Runtime};
 
-/// The default of `apicurio.ccompat.max-subjects`.
-const APICURIO_SUBJECTS: usize = 1000;
+/// Stands for `apicurio.ccompat.max-subjects`, whose default is 1,000.
+const APICURIO_SUBJECTS: usize = 20;
 const APICURIO_VERSIONS: usize = 500;
 /// Stands for `subject.search.default.limit` and `subject.search.max.limit`, which an operator has lowered.
-const CONFLUENT_SUBJECTS: usize = 400;
+const CONFLUENT_SUBJECTS: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Product {

@@ -25,11 +25,8 @@ async fn plan(source: &Double) -> Result<ImportPlan> {
 #[tokio::test]
 async fn the_subjects_of_all_pages_are_found() {
     for product in [Product::Apicurio, Product::Confluent, Product::Karapace] {
-        let source = Double::start(product, 1001);
-        // Subjects without versions take few requests.
-        source.state.lock().subjects.values_mut().for_each(Vec::clear);
-
-        assert_eq!(plan(&source).await.unwrap().subjects, 1001, "{product:?}");
+        let source = Double::start(product, 25);
+        assert_eq!(plan(&source).await.unwrap().missing_versions(), 25, "{product:?}");
     }
 }
 
@@ -110,7 +107,10 @@ fn a_verification_fails_only_for_schemas_that_the_move_would_lose() {
     let verify = || run(&destination, &line("verify shop"));
     let process = destination.spawn(&Vec::from_iter(line("run shop").split(' ')));
     wait_until(|| run(&destination, "schema get s1-value").code == exit::SUCCESS);
-    wait_until(|| run(&destination, &line("verify shop -o json")).json()["items"][0]["equal"] == 209);
+    wait_until(|| {
+        let outcome = run(&destination, &line("verify shop -o json"));
+        outcome.code == exit::SUCCESS && outcome.json()["items"][0]["equal"] == 209
+    });
     assert!(verify().success().contains("the schemas of 1 subject"));
     drop(process);
 
