@@ -79,8 +79,10 @@ impl Running {
     }
 
     fn differences(&mut self) -> Vec<(String, Difference)> {
-        let verify =
-            self.mirroring.testbed.execute(60 * SECOND_US, async |world| ottla_mirror::verify(world, NAME).await);
+        let verify = self
+            .mirroring
+            .testbed
+            .execute(60 * SECOND_US, async |world| ottla_mirror::verify(world, NAME, |_, _, _, _| {}).await);
         let comparisons = verify.unwrap().unwrap().unwrap().into_iter();
         comparisons
             .filter_map(|(partition, comparison)| Some((partition.topic.to_string(), comparison.difference?)))
