@@ -1,5 +1,6 @@
 //! The client that the typed calls belong to, and what it needs from a driver.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,12 +48,17 @@ pub struct Admin {
     pub(crate) retries: bool,
     /// Where a first attempt finds the leaders.
     pub(crate) known: Option<Arc<Metadata>>,
+    /// Where a first attempt finds the coordinators of groups.
+    pub(crate) coordinators: Coordinators,
 }
+
+/// The coordinator of each group.
+pub type Coordinators = Arc<BTreeMap<String, NodeId>>;
 
 impl Admin {
     /// Creates a client that takes its timeouts and its backoff from `config`.
     pub fn new(env: Arc<dyn Environment>, config: AdminConfig) -> Self {
-        Self { env, config: Arc::new(config), retries: true, known: None }
+        Self { env, config: Arc::new(config), retries: true, known: None, coordinators: Coordinators::default() }
     }
 
     /// Returns the client's configuration.
@@ -88,6 +94,13 @@ impl Admin {
     #[must_use]
     pub fn knowing(&self, metadata: &Arc<Metadata>) -> Self {
         Self { known: Some(Arc::clone(metadata)), ..self.clone() }
+    }
+
+    /// Returns a client whose first attempts for these groups need no lookup. Before KIP-699, that takes a request for
+    /// each group.
+    #[must_use]
+    pub fn knowing_groups(&self, coordinators: &Coordinators) -> Self {
+        Self { coordinators: Arc::clone(coordinators), ..self.clone() }
     }
 
     /// Repeats a step of several calls while it fails with an error that `is_retriable`, for at most `timeout`.

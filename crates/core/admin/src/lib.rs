@@ -35,7 +35,7 @@ mod topics;
 mod transactions;
 mod users;
 
-pub use self::admin::{Admin, Environment};
+pub use self::admin::{Admin, Coordinators, Environment};
 pub use self::cluster::{Feature, LogDir, Quorum, QuorumReplica};
 pub use self::configs::{ConfigChanges, ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym, TopicConfigs};
 pub use self::connection::{ConnectionError, ConnectionFailure};

@@ -85,8 +85,14 @@ impl Operation<'_> {
         per_request: usize,
         send: impl Fn(Target, Vec<String>) -> S,
     ) -> Results<String, V> {
-        let locate = |keys: Vec<String>, _| async move {
+        let locate = |mut keys: Vec<String>, failures| async move {
             let mut found = Results::new();
+            if failures == 0 && coordinator == CoordinatorType::Group {
+                let known = keys.iter().filter_map(|key| self.admin.coordinators.get_key_value(key));
+                found.extend(known.map(|(key, broker)| (key.clone(), Ok(Target::Broker(*broker)))));
+                keys.retain(|key| !found.contains_key(key));
+            }
+
             for keys in keys.chunks(ITEMS_PER_REQUEST) {
                 found.extend(self.find_coordinators(coordinator, keys.to_vec()).await?);
 

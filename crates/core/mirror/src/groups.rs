@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_admin::hidden::{GroupKind, Writer};
-use ottla_admin::{Commit, Commits};
+use ottla_admin::{Commit, Commits, Coordinators};
 use ottla_client_core::{GroupListing, TopicPartition};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_text::abbreviate;
@@ -31,6 +31,7 @@ pub(crate) struct Snapshot {
     pub(crate) read_at: Timestamp,
     /// The groups that have offsets in the mirror's topics, with only those offsets.
     pub(crate) groups: BTreeMap<String, (GroupListing, Commits)>,
+    pub(crate) coordinators: Coordinators,
     /// Those of them that also have offsets in other topics, each with the first of these.
     pub(crate) straddling: BTreeMap<String, Arc<str>>,
     /// The groups that had moved before this was read. Any other may have stopped in the source since.
@@ -45,12 +46,12 @@ impl Snapshot {
     pub(crate) async fn read(source: &Client<'_>, state: &State, require_stable: bool) -> Result<Self> {
         let read_at = source.env.now().wall;
         let earlier = source.metadata().await?;
-        let mut listed = list_groups(source).await?;
+        let (mut listed, coordinators) = list_groups(source).await?;
         listed.retain(|group| state.settings.selects_group(&group.id));
 
         let mut groups = BTreeMap::new();
         let mut straddling = BTreeMap::new();
-        for (group, commits) in read_positions(source, listed, require_stable).await {
+        for (group, commits) in read_positions(&source.knowing(&coordinators), listed, require_stable).await {
             // The transactions of other applications must not hold up the mirror.
             let wanted = commits.and_then(|mut commits| {
                 let is_left_out = |name: &str| earlier.topic(name).is_some_and(|topic| !state.covers(topic));
@@ -80,7 +81,7 @@ impl Snapshot {
 
         groups.retain(|_, (_, commits)| !commits.is_empty());
         straddling.retain(|id, _| groups.contains_key(id));
-        Ok(Self { read_at, groups, straddling, moved: state.moved_groups.clone(), metadata, ends })
+        Ok(Self { read_at, groups, coordinators, straddling, moved: state.moved_groups.clone(), metadata, ends })
     }
 
     pub(crate) fn topic_ids(&self) -> impl Iterator<Item = (&Arc<str>, TopicId)> {
@@ -253,9 +254,11 @@ pub(crate) fn is_idle(group: &GroupListing) -> bool {
 }
 
 /// Lists the groups that the client may describe. Fails unless every broker responds.
-pub(crate) async fn list_groups(client: &Client<'_>) -> Result<Vec<GroupListing>> {
+pub(crate) async fn list_groups(client: &Client<'_>) -> Result<(Vec<GroupListing>, Coordinators)> {
     let by_broker = client.side.own(client.admin.list_groups().await.and_then(all))?;
-    Ok(by_broker.into_values().flatten().collect())
+    let listed = by_broker.iter().flat_map(|(broker, groups)| groups.iter().map(|group| (group.id.clone(), *broker)));
+    let coordinators = Arc::new(listed.collect());
+    Ok((by_broker.into_values().flatten().collect(), coordinators))
 }
 
 pub(crate) async fn has_members(client: &Client<'_>, group: &GroupListing) -> Result<bool> {

@@ -35,7 +35,8 @@ pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> R
         return Ok(Residents::new());
     }
 
-    let mut groups = list_groups(destination).await?;
+    let (mut groups, coordinators) = list_groups(destination).await?;
+    let destination = &destination.knowing(&coordinators);
     groups.retain(|group| kind_of(group) == GroupKind::Committing);
     let mut residents = find_subscribers(destination, state, &groups).await?;
 

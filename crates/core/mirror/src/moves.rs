@@ -46,7 +46,7 @@ pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side)
     let (source, destination) = (Client::source(env), Client::destination(env));
     state.check_source(&*source.retry(async || source.metadata().await).await?)?;
 
-    let listed = source.retry(async || list_groups(&source).await).await?.into_iter().find(|it| it.id == group);
+    let listed = source.retry(async || list_groups(&source).await).await?.0.into_iter().find(|it| it.id == group);
     if let Some(listed) = &listed
         && source.retry(async || has_members(&source, listed).await).await?
     {

@@ -259,6 +259,7 @@ async fn open_transactions(source: &Client<'_>, snapshot: &Snapshot) -> Result<O
 }
 
 async fn active_groups(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {
+    let source = &source.knowing(&snapshot.coordinators);
     let mut active = Vec::new();
     for (id, (group, _)) in &snapshot.groups {
         if has_members(source, group).await? {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_admin::hidden::Writer;
-use ottla_admin::{Admin, ConfigChanges};
+use ottla_admin::{Admin, ConfigChanges, Coordinators};
 pub(crate) use ottla_admin::{all, only};
 use ottla_client_core::{IsolationLevel, Target, TopicPartition};
 use ottla_common::extension::hidden::Chunk;
@@ -59,6 +59,11 @@ impl<'a> Client<'a> {
 
     fn new(env: &'a dyn Environment, endpoint: &Endpoint) -> Self {
         Self { env, admin: env.connect(endpoint).limited_to(REQUEST_TIMEOUT).without_retries(), side: endpoint.side() }
+    }
+
+    /// Returns a client that asks the brokers which have just listed the groups.
+    pub(crate) fn knowing(&self, coordinators: &Coordinators) -> Self {
+        Self { admin: self.admin.knowing_groups(coordinators), ..self.clone() }
     }
 
     /// Returns the time since an arbitrary origin.
