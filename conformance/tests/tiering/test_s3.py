@@ -117,6 +117,11 @@ def consume_in_group(cluster, commit):
     return offsets
 
 
+def await_health(cluster):
+    """Waits until the only problem is the denial that `consume_in_group` provokes."""
+    cluster.wait(lambda: {kind: text for kind, text in cluster.problems().items() if kind != "denied_access"})
+
+
 def inject_faults(cluster, proxy, load):
     history = load.writer.history
     print("the store is unreachable")
@@ -137,7 +142,7 @@ def inject_faults(cluster, proxy, load):
         leader.signal(signal.SIGCONT)
     await_tiering(cluster, history.ends())
     cluster.wait(cluster.check_in_sync)
-    cluster.wait(cluster.problems)
+    await_health(cluster)
 
 
 def test_disaster(directory, cleanup):
@@ -179,7 +184,7 @@ def test_disaster(directory, cleanup):
     ends = history.ends()
     writer.write(15)
     await_tiering(restored, ends)
-    restored.wait(restored.problems)
+    await_health(restored)
     history.compare(restored.bootstrap)
     print("the backup of the restored cluster is restored")
     await_backup(restored)
