@@ -138,8 +138,8 @@ def test_groups_move_back_and_forth_without_losing_or_repeating_records(kafka, d
             driver.tool("kafka-topics", "--create", "--topic", topic)
 
         def await_progress(context):
-            counts = [len(group.values()) + 100 for group in groups]
-            driver.wait(lambda: [g.id for g, count in zip(groups, counts, strict=True) if len(g.values()) < count], context)
+            goals = {group.id: len(group.values()) + 100 for group in groups}
+            driver.wait(lambda: [group.id for group in groups if len(group.values()) < goals[group.id]], context)
 
         for application in (orders, *groups):
             application.start(source.bootstrap)

@@ -23,10 +23,12 @@ pub(crate) fn wrong_registry(error: Error) -> Error {
 }
 
 impl From<registry::Error> for Error {
-    fn from(registry::Error { kind, message, why }: registry::Error) -> Self {
+    fn from(error: registry::Error) -> Self {
+        let flag = if error.is_of_source() { "--source-registry" } else { "--registry" };
+        let registry::Error { kind, message, why } = error;
         let is_on_hold = why.as_deref() == Some(Decision::HOLD_REASON);
         let error = |exit| why.into_iter().fold(Self::new(exit, message), Self::why);
-        let reachability = "check that the registry is running, or name it with --registry URL";
+        let reachability = format!("check that the registry is running, or name it with {flag} URL");
         match kind {
             ErrorKind::Invalid => error(Exit::Usage),
             ErrorKind::NotFound => error(Exit::NotFound),
@@ -44,7 +46,7 @@ impl From<registry::Error> for Error {
             ErrorKind::NotAuthorized => error(Exit::NotAuthorized)
                 .hint("Ottla's registry uses the cluster's ACLs, which `ottla acl check` explains"),
             ErrorKind::WrongCluster => wrong_registry(error(Exit::Unsafe)),
-            ErrorKind::UnexpectedResponse => error(Exit::Failure).hint("check the URL of --registry"),
+            ErrorKind::UnexpectedResponse => error(Exit::Failure).hint(format!("check the URL of {flag}")),
             ErrorKind::Mismatch | ErrorKind::Other => error(Exit::Failure),
         }
     }

@@ -241,13 +241,6 @@ pub(crate) fn in_copy(state: &State, partition: &TopicPartition, offset: Offset)
     state.partition(partition).filter(|copy| offset <= copy.reach()).map_or(offset, |copy| offset.min(copy.end))
 }
 
-/// Returns a warning about the groups that also read topics which stay in the source.
-pub(crate) fn describe_straddling(groups: &BTreeMap<String, Arc<str>>) -> Option<String> {
-    let groups = Vec::from_iter(groups.iter().map(|(id, topic)| format!("{id} (reads {topic})")));
-    let advice = "these groups also read topics that the mirror leaves out, so select those before they move";
-    (!groups.is_empty()).then(|| format!("{advice}: {}", abbreviate(&groups)))
-}
-
 /// Returns whether a group has no members, as far as its listing tells. That has no state before Kafka 2.6.
 pub(crate) fn is_idle(group: &GroupListing) -> bool {
     group.state.as_ref().is_none_or(|state| ["Empty", "Dead"].iter().any(|idle| state.eq_ignore_ascii_case(idle)))

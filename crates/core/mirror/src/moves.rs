@@ -16,10 +16,11 @@ use ottla_text::abbreviate;
 use crate::client::{Client, all, only};
 use crate::environment::Environment;
 use crate::error::{Error, Result, Side};
-use crate::groups::{describe_straddling, has_members, in_copy, kind_of, list_groups, read_positions};
+use crate::groups::{has_members, in_copy, kind_of, list_groups, read_positions};
 use crate::homes::{Resident, find_residents};
 use crate::state::State;
 use crate::state_topic::Reader;
+use crate::status::describe_straddling;
 
 /// The move of one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,7 +44,8 @@ pub struct GroupMove {
 pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side) -> Result<GroupMove> {
     let state = Reader::new(env, name).state().await?;
     state.check_is_copying(name)?;
-    let (source, destination) = (Client::source(env), Client::destination(env));
+    let source = Client::source(env);
+    let destination = Client::destination(env);
     state.check_source(&*source.retry(async || source.metadata().await).await?)?;
 
     let listed = source.retry(async || list_groups(&source).await).await?.0.into_iter().find(|it| it.id == group);
@@ -58,8 +60,13 @@ pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side)
         return Err(still_running(group, Side::Destination));
     }
 
-    let (mirror, group) = (name.to_owned(), group.to_owned());
-    let mut plan = GroupMove { mirror, group, to, offsets: Commits::new(), warnings: Vec::new() };
+    let mut plan = GroupMove {
+        mirror: name.to_owned(),
+        group: group.to_owned(),
+        to,
+        offsets: Commits::new(),
+        warnings: Vec::new(),
+    };
     match (to, listed, resident) {
         (Side::Source, _, Some(resident)) => plan.take_own_offsets(&state, resident),
         (Side::Destination, Some(listed), resident) => {

@@ -14,11 +14,12 @@ use crate::client::{CONCURRENT_REQUESTS, Client, FetchLimits, all};
 use crate::configs::{Defaults, keeps_less, new_topic, tombstone_retention_ms};
 use crate::environment::Environment;
 use crate::error::{Error, Result};
-use crate::groups::{Snapshot, describe_straddling};
+use crate::groups::Snapshot;
 use crate::metadata::{Configs, Lookups as _, Metadata, TopicConfigs};
 use crate::settings::Settings;
 use crate::state::{Failure, State, TopicState};
 use crate::state_topic::Reader;
+use crate::status::describe_straddling;
 
 pub(crate) const NAME_IS_TAKEN: &str = "the destination has a topic with this name, which another mirror may hide or may have promoted; leave it out \
      with --exclude-topic";

@@ -1,5 +1,6 @@
 //! What a mirror's state means for its operator.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -9,7 +10,6 @@ use ottla_text::abbreviate;
 use serde::Serialize;
 
 use crate::error::Side;
-use crate::groups::describe_straddling;
 use crate::settings::Settings;
 use crate::state::{Failure, PartitionState, Phase, State, TopicState};
 
@@ -215,4 +215,11 @@ fn split_groups(state: &State) -> Option<Problem> {
         abbreviate(&Vec::from_iter(&state.split_groups))
     );
     Some(Problem::Obstacle { reason })
+}
+
+/// Returns a warning about the groups that also read topics which stay in the source.
+pub(crate) fn describe_straddling(groups: &BTreeMap<String, Arc<str>>) -> Option<String> {
+    let groups = Vec::from_iter(groups.iter().map(|(id, topic)| format!("{id} (reads {topic})")));
+    let advice = "these groups also read topics that the mirror leaves out, so select those before they move";
+    (!groups.is_empty()).then(|| format!("{advice}: {}", abbreviate(&groups)))
 }

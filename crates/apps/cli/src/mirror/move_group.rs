@@ -50,7 +50,9 @@ fn report(plan: &GroupMove) -> Report {
     let mut offsets = Vec::new();
     let mut rows = Vec::new();
     for (partition, commit) in &plan.offsets {
-        let (topic, index, offset) = (&partition.topic, partition.partition.get(), commit.offset.get());
+        let topic = &partition.topic;
+        let index = partition.partition.get();
+        let offset = commit.offset.get();
         offsets.push(json!({ "topic": topic, "partition": index, "offset": offset }));
         rows.push([topic.to_string().into(), Cell::from(index.to_string()), Cell::from(offset.to_string())]);
     }

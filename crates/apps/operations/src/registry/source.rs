@@ -16,6 +16,7 @@ const MAX_RETRIES: u32 = 7;
 /// Doubles with each retry, so all of them wait for 13 s unless the registry asks for more.
 const FIRST_BACKOFF: Duration = Duration::from_millis(100);
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(60);
+const FAILURE: &str = "cannot read the source's schema registry";
 
 /// Repeats and paces requests. They are not paced at first, because a promotion makes its applications wait for them.
 #[derive(Debug, Default)]
@@ -64,7 +65,15 @@ impl Pacer {
 
 /// Says which of an import's two registries has failed.
 pub(super) fn name(error: Error, client: &HttpClient) -> Error {
-    error.context(format!("cannot read the source's schema registry at {}", client.url()))
+    error.context(format!("{FAILURE} at {}", client.url()))
+}
+
+impl Error {
+    /// Returns whether the source of an import has failed, rather than its destination.
+    #[must_use]
+    pub fn is_of_source(&self) -> bool {
+        self.message.starts_with(FAILURE)
+    }
 }
 
 /// Returns whether Confluent's own client repeats a request with this status.

@@ -119,7 +119,8 @@ impl Client<'_> {
             return Ok(true);
         }
 
-        let (spec, isolation) = (OffsetSpec::EarliestLocal, IsolationLevel::ReadUncommitted);
+        let spec = OffsetSpec::EarliestLocal;
+        let isolation = IsolationLevel::ReadUncommitted;
         Ok(only(self.offsets(metadata, std::slice::from_ref(partition), spec, isolation).await)? <= offset)
     }
 

@@ -11,6 +11,7 @@ use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ResponseBody;
 use tokio::time::Instant;
 
+use super::Admin;
 use super::calls::Calls;
 use super::probe::Probe;
 use crate::driver::Driver;
@@ -21,6 +22,16 @@ pub(super) struct Link {
     pub(super) driver: Arc<Driver<Calls>>,
     pub(super) probe: Probe,
     created_at: Instant,
+}
+
+impl Admin {
+    /// Returns a client with the same connections, which sends nothing to the unresponsive brokers of `probe`. A call
+    /// that needs such a broker fails at once with [`Error::Unresponsive`], instead of waiting for a failover.
+    #[must_use]
+    pub fn avoiding(&self, probe: &Probe) -> Self {
+        let link = Link::new(Arc::clone(&self.link.driver), probe.clone());
+        Self::new(link, self.config().clone(), self.connector.clone())
+    }
 }
 
 impl Link {

@@ -1,7 +1,6 @@
 //! Finds the brokers that do not respond, so that later calls need not wait for them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -10,7 +9,7 @@ use ottla_client_core::Target;
 use ottla_protocol::ids::NodeId;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::{Admin, Link};
+use super::Admin;
 use crate::transport::ConnectionError;
 use crate::{Error, Result};
 
@@ -89,14 +88,6 @@ impl Admin {
         }
 
         if fastest.is_some() { Probe { fastest, unresponsive, slow, deadline: None } } else { Probe::default() }
-    }
-
-    /// Returns a client with the same connections, which sends nothing to the unresponsive brokers of `probe`. A call
-    /// that needs such a broker fails at once with [`Error::Unresponsive`], instead of waiting for a failover.
-    #[must_use]
-    pub fn avoiding(&self, probe: &Probe) -> Self {
-        let link = Link::new(Arc::clone(&self.link.driver), probe.clone());
-        Self::new(link, self.config().clone(), self.connector.clone())
     }
 
     /// Returns the brokers that this client [avoids](Self::avoiding), ordered by id. Once the

@@ -58,7 +58,8 @@ impl Progress {
 
 impl Mirroring {
     pub(super) fn start_reader(&mut self) {
-        let (cluster, progress) = (self.reader.cluster, Rc::clone(&self.reader.progress));
+        let cluster = self.reader.cluster;
+        let progress = Rc::clone(&self.reader.progress);
         self.reader.task = Some(self.testbed.spawn(async move |world| read(&world, cluster, &progress).await));
     }
 

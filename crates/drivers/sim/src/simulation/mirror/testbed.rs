@@ -264,7 +264,7 @@ impl Testbed {
     fn collect(&mut self, at: usize) -> Checked {
         for (reply, response) in self.exchanges[at].collect(&mut self.clusters[at]) {
             let is_lost = self.has_faults && self.random.chance(1, 150);
-            let Some(mut response) = response.filter(|_| !is_lost) else {
+            let (Some(mut response), false) = (response, is_lost) else {
                 self.break_connection(reply);
                 continue;
             };
