@@ -8,15 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_admin::hidden::{GroupKind, Writer};
+use ottla_admin::hidden::Writer;
 use ottla_admin::{Commit, Commits, Coordinators};
 use ottla_client_core::{GroupListing, TopicPartition};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_text::abbreviate;
 
-use crate::client::{Client, Results, all, only};
+use crate::client::{Client, all};
 use crate::error::{Error, Result};
 use crate::homes::{Resident, Residents};
+use crate::listing::{is_idle, kind_of, list_groups, read_positions};
 use crate::metadata::{Lookups as _, Metadata, id_of};
 use crate::state::State;
 
@@ -239,57 +240,6 @@ fn is_split(in_source: &GroupListing, commits: &Commits, resident: &Resident) ->
 /// Moves an offset in a gap at the end of the source's log back to the end of the copy, which is the same position.
 pub(crate) fn in_copy(state: &State, partition: &TopicPartition, offset: Offset) -> Offset {
     state.partition(partition).filter(|copy| offset <= copy.reach()).map_or(offset, |copy| offset.min(copy.end))
-}
-
-/// Returns whether a group has no members, as far as its listing tells. That has no state before Kafka 2.6.
-pub(crate) fn is_idle(group: &GroupListing) -> bool {
-    group.state.as_ref().is_none_or(|state| ["Empty", "Dead"].iter().any(|idle| state.eq_ignore_ascii_case(idle)))
-}
-
-/// Lists the groups that the client may describe. Fails unless every broker responds.
-pub(crate) async fn list_groups(client: &Client<'_>) -> Result<(Vec<GroupListing>, Coordinators)> {
-    let by_broker = client.side.own(client.admin.list_groups().await.and_then(all))?;
-    let listed = by_broker.iter().flat_map(|(broker, groups)| groups.iter().map(|group| (group.id.clone(), *broker)));
-    let coordinators = Arc::new(listed.collect());
-    Ok((by_broker.into_values().flatten().collect(), coordinators))
-}
-
-pub(crate) async fn has_members(client: &Client<'_>, group: &GroupListing) -> Result<bool> {
-    if group.state.is_some() {
-        return Ok(!is_idle(group));
-    }
-
-    let described = client.side.own(only(client.admin.describe_groups([group.id.clone()]).await))?;
-    Ok(!described.members.is_empty())
-}
-
-pub(crate) fn kind_of(group: &GroupListing) -> GroupKind {
-    if group.group_type.eq_ignore_ascii_case("share") { GroupKind::Share } else { GroupKind::Committing }
-}
-
-/// Returns the committed offsets of each group, or the start offsets of a share group.
-pub(crate) async fn read_positions(
-    client: &Client<'_>,
-    groups: Vec<GroupListing>,
-    require_stable: bool,
-) -> Vec<(GroupListing, Result<Results<Commit>>)> {
-    let ids = |kind| Vec::from_iter(groups.iter().filter(|group| kind_of(group) == kind).map(|group| group.id.clone()));
-    let mut positions = client.admin.list_commits(ids(GroupKind::Committing), require_stable).await;
-
-    for (id, offsets) in client.admin.list_share_group_offsets(ids(GroupKind::Share)).await {
-        let starts = offsets.map(|offsets| {
-            let starts = offsets.into_iter().filter_map(|(partition, offset)| {
-                let start = offset.map(|offset| offset.start_offset).transpose()?;
-                Some((partition, start.map(Commit::from).map_err(ottla_admin::Error::from)))
-            });
-            starts.collect()
-        });
-        positions.insert(id, starts);
-    }
-
-    // Two brokers may list a group whose coordinator is moving.
-    let listed = groups.into_iter().filter_map(|group| Some((positions.remove(&group.id)?, group)));
-    listed.map(|(commits, group)| (group, client.side.own(commits).map(|each| client.side.own_each(each)))).collect()
 }
 
 /// Adds the name of a group to the message of an error.

@@ -14,7 +14,7 @@ use ottla_text::abbreviate;
 
 use crate::client::{Client, all};
 use crate::error::Result;
-use crate::groups::{is_idle, kind_of, list_groups, read_positions};
+use crate::listing::{is_idle, kind_of, list_groups, read_positions};
 use crate::state::State;
 
 /// The groups whose home is the destination, by id.

@@ -25,6 +25,7 @@ mod error;
 mod groups;
 mod homes;
 mod inspect;
+mod listing;
 mod log;
 mod metadata;
 mod moves;
