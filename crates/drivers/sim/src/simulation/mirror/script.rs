@@ -115,7 +115,7 @@ impl Mirroring {
         self.testbed.run_for(SECOND_US)
     }
 
-    pub(super) fn create_topic(&mut self, name: &'static str) -> Checked {
+    fn create_topic(&mut self, name: &'static str) -> Checked {
         let mut topic = NewTopic::new(name).partitions(1).config("segment.ms", "500");
         if name == COMPACTED {
             let retention_ms = if self.facts.has_short_tombstones { "3000" } else { "86400000" };

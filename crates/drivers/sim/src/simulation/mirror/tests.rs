@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ottla_admin::NewTopic;
 use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Side, Status};
 use ottla_protocol::ids::Offset;
 
@@ -10,7 +11,7 @@ use super::super::network::Fault;
 use super::reader::READER;
 use super::testbed::TaskId;
 use super::workload::{Application, COMPACTED, OUTPUT, TOPICS, TRIMMED};
-use super::world::{DESTINATION, SOURCE};
+use super::world::{DESTINATION, SOURCE, World};
 use super::{Mirroring, NAME, SECOND_US, redpanda};
 
 /// A move without faults, whose applications and mirror are running.
@@ -193,8 +194,8 @@ fn a_group_moves_back_and_forth_and_is_told_if_its_copy_fails() {
 
     running.mirroring.stop_reader().unwrap();
     running.mirroring.start_reader();
-    running.interrupt(|mirroring| mirroring.cut_power(SOURCE).unwrap());
-    assert!(running.mirroring.reader.progress.borrow().is_turned_away);
+    let status = running.interrupt(|mirroring| mirroring.recreate_topic(OUTPUT).unwrap());
+    assert!(running.mirroring.reader.progress.borrow().is_turned_away, "{status:?}");
 }
 
 #[test]
@@ -213,7 +214,8 @@ fn a_log_of_redpanda_is_promoted_with_its_gaps_in_the_middle_and_at_the_end() {
     const GAPPED: &str = "gapped";
     let mut running = Running::new();
     running.mirroring.kill_processes();
-    running.mirroring.create_topic(GAPPED).unwrap();
+    let create = async |world: &World| world.admin(SOURCE).create_topic(NewTopic::new(GAPPED).partitions(1)).await;
+    running.mirroring.testbed.execute(10 * SECOND_US, create).unwrap().unwrap().unwrap();
     let log = running.mirroring.testbed.find_log(SOURCE, GAPPED, 0).unwrap();
     let hidden = [2, 6].map(Offset::new);
     running.mirroring.testbed.disguise = Box::new(move |response| redpanda::disguise(response, log.topic_id, &hidden));
@@ -280,7 +282,8 @@ fn a_write_after_the_check_stops_the_promotion_and_the_waiting_process_continues
     assert!(matches!(promotion, Ok(Some(Err(Error::Blocked(_))))));
 
     let refused = running.mirroring.status().unwrap().unwrap();
-    running.wait(10);
+    // It notices the fence at its next save, takes over, and shows progress with the save after that.
+    running.wait(15);
     let later = running.mirroring.status().unwrap().unwrap();
     assert!(later.phase == Phase::Copying && later.source_seen_at > refused.source_seen_at, "{later:?}");
 }
