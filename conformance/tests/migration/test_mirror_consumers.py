@@ -157,8 +157,8 @@ def test_groups_move_back_and_forth_without_losing_or_repeating_records(kafka, d
                 group.start(cluster.bootstrap)
             await_progress(f"after `{line}`")
 
-        for topic in (TOPIC, "refunds"):
-            assert write_one(destination.bootstrap, topic).code() == KafkaError.POLICY_VIOLATION
+        assert write_one(destination.bootstrap, TOPIC).code() == KafkaError.POLICY_VIOLATION
+        assert write_one(destination.bootstrap, "refunds").code() == KafkaError.TOPIC_EXCEPTION
         health = shell.run(driver, "ottla cluster health || true", directory)[0]
         assert f"for topic {TOPIC} are rejected with POLICY_VIOLATION" in " ".join(health.split())
 

@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
@@ -14,8 +15,6 @@ use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use crate::config::Address;
 use crate::topic::TopicPartition;
-
-const TOPIC_NAME_BYTES_MAX: usize = 249;
 
 /// A live broker, as listed in a Metadata response.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -233,7 +232,7 @@ impl Topic {
 /// Brokers validate topic names. The client checks only the length, because a name too long to encode would fail the
 /// Metadata request for all topics.
 fn has_valid_length(name: &str) -> bool {
-    (1..=TOPIC_NAME_BYTES_MAX).contains(&name.len())
+    (1..=topic_name::MAX_BYTES).contains(&name.len())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //!   hold the state of self-healing.
 //! - `log` and `remote` are the interfaces between the engine and the storage, for disks and for object stores.
 //! - `extension` is all that Ottla adds to the protocol (ADR 0038), including the status of a broker (ADR 0040).
-//! - `memory` is the pool for client state (ADR 0033).
+//! - `memory` is the pool for client state (ADR 0033), and `topic_name` has the rules for names.
 //! - `health` defines under-replicated and under min ISR, and `activity` what brokers track for the lag monitor.
 //! - `random` is the seeded generator, `coverage` counts rare branches, and `versioned` gives stored JSON a version.
 #![warn(missing_docs)]
@@ -23,4 +23,5 @@ pub mod log;
 pub mod memory;
 pub mod random;
 pub mod remote;
+pub mod topic_name;
 pub mod versioned;

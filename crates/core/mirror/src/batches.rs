@@ -5,6 +5,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{
     BatchError, BatchHeader, EndTxn, TransactionResult, batches, marker_at, padding, push_foreign_batch,
 };
+use serde::{Deserialize, Serialize};
 
 /// Batches of the source, ready to be appended.
 #[derive(Debug, Default)]
@@ -12,7 +13,7 @@ pub(crate) struct Converted {
     pub(crate) chunk: Chunk,
     /// The base offset of the first batch, and that of the last one with its checksum in the source.
     pub(crate) first_batch: Offset,
-    pub(crate) last_batch: (Offset, u32),
+    pub(crate) last_batch: Fingerprint,
     /// The source's leader epochs, each with the end of the batch before it.
     pub(crate) epochs: Vec<(Offset, Option<LeaderEpoch>)>,
     /// Whether compaction has removed anything between the fetch offset and the end.
@@ -59,7 +60,7 @@ pub(crate) fn convert(records: &[u8], end: Offset, fetch_offset: Offset) -> Resu
         }
 
         converted.has_gaps |= header.base_offset > next.max(fetch_offset) || is_thinned(&header);
-        converted.last_batch = (header.base_offset, header.crc);
+        converted.last_batch = Fingerprint::of(&header);
         next = header.next_offset();
     }
 
@@ -67,8 +68,25 @@ pub(crate) fn convert(records: &[u8], end: Offset, fetch_offset: Offset) -> Resu
     Ok((next > end).then_some(converted))
 }
 
+/// What tells a batch from others. Version 1 of the state has only the first two fields, as an array.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Fingerprint {
+    pub(crate) offset: Offset,
+    pub(crate) crc: u32,
+    /// Whether compaction has changed it. Each replica does that at its own time.
+    #[serde(default)]
+    pub(crate) is_rewritten: bool,
+}
+
+impl Fingerprint {
+    pub(crate) fn of(header: &BatchHeader) -> Self {
+        let is_rewritten = is_thinned(header) || header.attributes.has_delete_horizon();
+        Self { offset: header.base_offset, crc: header.crc, is_rewritten }
+    }
+}
+
 /// Returns whether compaction has removed records from a batch.
-pub(crate) const fn is_thinned(header: &BatchHeader) -> bool {
+const fn is_thinned(header: &BatchHeader) -> bool {
     header.record_count <= header.last_offset_delta
 }
 

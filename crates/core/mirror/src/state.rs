@@ -13,6 +13,7 @@ use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_text::shell::Command;
 use serde::{Deserialize, Serialize};
 
+use crate::batches::Fingerprint;
 use crate::error::{Error, Result};
 use crate::metadata::{Configs, Metadata, Topic};
 use crate::settings::Settings;
@@ -108,8 +109,8 @@ pub(crate) struct PartitionState {
     pub(crate) epochs: Vec<(Offset, Option<LeaderEpoch>)>,
     /// The copy has everything that the source had at this time.
     pub(crate) caught_up_at: Timestamp,
-    /// The base offset and the checksum of the last fetched batch, for a source without topic ids or epochs.
-    pub(crate) last_batch: Option<(Offset, u32)>,
+    /// The last fetched batch, for a source without topic ids or epochs.
+    pub(crate) last_batch: Option<Fingerprint>,
     /// The source's log start offset when the copy began.
     pub(crate) first_source_start: Option<Offset>,
     /// The number of later offsets that the source has deleted before they were copied.

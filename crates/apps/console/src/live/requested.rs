@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ottla_common::topic_name;
+
 const MAX_TOPICS: usize = 100;
 const MAX_TOPICS_PER_REQUEST: usize = 20;
-/// Kafka's limit for a topic name.
-const MAX_NAME_BYTES: usize = 249;
 /// Several poll intervals, so that a topic stays in the snapshots that other viewers trigger.
 const RETENTION: Duration = Duration::from_secs(10);
 
@@ -20,7 +20,7 @@ impl RequestedTopics {
         self.0.retain(|_, requested_at| now.duration_since(*requested_at) < RETENTION);
         for name in names.split(',').take(MAX_TOPICS_PER_REQUEST) {
             let has_capacity = self.0.len() < MAX_TOPICS || self.0.contains_key(name);
-            if has_capacity && (1..=MAX_NAME_BYTES).contains(&name.len()) {
+            if has_capacity && (1..=topic_name::MAX_BYTES).contains(&name.len()) {
                 self.0.insert(name.to_owned(), now);
             }
         }

@@ -6,9 +6,8 @@
 use std::fmt;
 
 use ottla_client::{Header, TopicPartition};
+use ottla_common::topic_name;
 
-/// The limit on the length of a topic name.
-const TOPIC_BYTES_MAX: usize = 249;
 /// How much of a key, a value or a message is shown.
 const TEXT_BYTES_MAX: usize = 200;
 
@@ -174,7 +173,7 @@ impl Format {
     }
 
     fn source(&self, headers: &[Header]) -> Option<Source> {
-        let topic = last_value(headers, self.topic).filter(|topic| topic.len() <= TOPIC_BYTES_MAX)?;
+        let topic = last_value(headers, self.topic).filter(|topic| topic.len() <= topic_name::MAX_BYTES)?;
         let index: i32 = number(last_value(headers, self.partition)?)?;
         let offset = match last_value(headers, self.offset) {
             Some(offset) => Some(number(offset)?),

@@ -122,11 +122,11 @@ async fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_
     move_group("");
     let error = run(&it.destination, "produce orders early").failure(exit::NOT_AUTHORIZED);
     assert!(error.contains("ottla mirror status"), "{error}");
-    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::PolicyViolation));
+    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::InvalidTopicException));
 
     it.mirror("promote shop --settle 100ms").success();
     assert_eq!(consume(&it.destination), "third\n");
-    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::PolicyViolation));
+    assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::InvalidTopicException));
     assert_eq!(auto_create(&it.destination, "unrelated").await, None);
 }
 

@@ -143,11 +143,11 @@ fn by_name(view: View<'_>, name: &str, would_create: bool, operations: i32) -> M
         return describe_topic(view, topic, operations);
     }
 
-    let code = if names::check(name).is_err() {
+    // A producer that has moved before its topic must fail at once (ADR 0042). After a POLICY_VIOLATION in the metadata,
+    // Java and librdkafka would keep waiting.
+    let is_reserved = would_create && !names::is_internal(name) && view.image.configs.is_in_mirror_source(name);
+    let code = if is_reserved || names::check(name).is_err() {
         ErrorCode::InvalidTopicException
-    } else if would_create && !names::is_internal(name) && view.image.configs.is_in_mirror_source(name) {
-        // A producer that has moved too early would wait for the topic until its records expire (ADR 0042).
-        ErrorCode::PolicyViolation
     } else {
         ErrorCode::UnknownTopicOrPartition
     };

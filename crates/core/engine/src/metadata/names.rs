@@ -1,10 +1,10 @@
 //! Topic name validation and internal topic names.
 
 use alloc::format;
-use alloc::string::String;
 
 use ottla_collections::OrdSet;
 pub use ottla_common::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
+use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
 
 use crate::primitives::api_error::ApiError;
@@ -12,7 +12,6 @@ use crate::primitives::api_error::ApiError;
 /// The name of the metadata topic, and the prefix of its directory name.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
-pub(crate) const MAX_NAME_BYTES: usize = 249;
 /// The internal topic that stores the state of transactional ids.
 pub const TRANSACTION_TOPIC: &str = "__transaction_state";
 const INTERNAL: [&str; 3] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC];
@@ -29,18 +28,8 @@ pub(crate) fn is_internal(name: &str) -> bool {
 ///
 /// Returns `INVALID_TOPIC_EXCEPTION` with the reason.
 pub(crate) fn check(name: &str) -> Result<(), ApiError> {
-    let reason: String = if name.is_empty() {
-        "the empty string is not allowed".into()
-    } else if name == "." || name == ".." {
-        "'.' and '..' are not allowed".into()
-    } else if name.len() > MAX_NAME_BYTES {
-        format!("the length of '{name}' is longer than the max allowed length {MAX_NAME_BYTES}")
-    } else if !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-')) {
-        format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
-    } else {
-        return Ok(());
-    };
-    Err(ApiError::new(ErrorCode::InvalidTopicException, format!("Topic name is invalid: {reason}")))
+    topic_name::check(name)
+        .map_err(|reason| ApiError::new(ErrorCode::InvalidTopicException, format!("Topic name is invalid: {reason}")))
 }
 
 /// Validates the name of a new topic.

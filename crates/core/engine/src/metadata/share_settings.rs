@@ -3,10 +3,11 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
+use ottla_common::topic_name;
 use ottla_protocol::records::crc32c;
 
 use super::image::{ConfigResource, Image, ResourceType};
-use super::names::{self, MAX_NAME_BYTES};
+use super::names;
 use crate::config::share_partition::{
     DEAD_LETTER_COPIES, DEAD_LETTER_TOPIC, DEAD_LETTERS_ALLOWED, DeadLetterTopic, Settings,
 };
@@ -106,7 +107,7 @@ fn default_topic(group: &str, config: &NodeConfig, image: &Image) -> String {
 
 fn substitute_name(prefix: &str, group: &str) -> String {
     let suffix = format!("-{:08x}", crc32c(group.as_bytes()));
-    let max_chars = MAX_NAME_BYTES.saturating_sub(prefix.len() + suffix.len());
+    let max_chars = topic_name::MAX_BYTES.saturating_sub(prefix.len() + suffix.len());
 
     let legal = group.chars().map(|char| if char.is_ascii_alphanumeric() { char } else { '-' });
     format!("{prefix}{}{suffix}", String::from_iter(legal.take(max_chars)))

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
+use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
@@ -174,13 +175,18 @@ fn cause_of(error: &ClientError, client: &Client) -> Option<Cause> {
         }
         // Tools also get this error for a group that does not exist.
         ErrorCode::GroupIdNotFound if api == ApiKey::OffsetFetch => return None,
-        // Only a mirror's copies and the topics of its source cause this in the requests of an application.
-        ErrorCode::PolicyViolation if topic.is_some() => {
+        _ if topic.as_deref().is_some_and(|topic| is_held_by_mirror(topic, api, code)) => {
             Cause::RejectedRequests { topic, error: code, advice: RejectedRequests::TOO_EARLY }
         }
         _ if api == ApiKey::Produce && is_rejection(code) => Cause::RejectedRecords { topic, error: code },
         _ => Cause::RejectedRequests { topic: None, error: code, advice: RejectedRequests::advice_for(code)? },
     })
+}
+
+/// Returns whether an application's request has failed because the topic is a mirror's copy, or is in its source.
+fn is_held_by_mirror(topic: &str, api: ApiKey, code: ErrorCode) -> bool {
+    let is_reserved = api == ApiKey::Metadata && code == ErrorCode::InvalidTopicException;
+    code == ErrorCode::PolicyViolation || (is_reserved && topic_name::check(topic).is_ok())
 }
 
 const fn is_denial(code: ErrorCode) -> bool {

@@ -53,7 +53,6 @@ fn a_failing_application_is_named_but_leaves_the_cluster_healthy() {
         ("JoinGroup", ErrorCode::InconsistentGroupProtocol, Kind::IncompatibleAssignors),
         ("JoinGroup", ErrorCode::InvalidSessionTimeout, Kind::RejectedRequests),
         ("Produce", ErrorCode::PolicyViolation, Kind::RejectedRequests),
-        ("Metadata", ErrorCode::PolicyViolation, Kind::RejectedRequests),
         ("EndTxn", ErrorCode::ProducerFenced, Kind::FencedProducers),
         ("EndTxn", ErrorCode::InvalidProducerEpoch, Kind::FencedProducers),
         ("Metadata", ErrorCode::UnknownTopicOrPartition, Kind::MissingTopics),
@@ -69,6 +68,15 @@ fn a_failing_application_is_named_but_leaves_the_cluster_healthy() {
         let [problem] = &health.problems[..] else { panic!("{code}: {health:?}") };
         assert_eq!((problem.kind, problem.severity, health.status), (kind, Severity::Failing, Status::Healthy));
         assert!(problem.sentence.contains(r#"clients "a", "b" of User:ann"#), "{}", problem.sentence);
+    }
+}
+
+#[test]
+fn an_invalid_topic_with_a_legal_name_is_one_that_a_mirror_has_reserved() {
+    for (topic, is_reserved) in [("refunds", true), ("re funds", false)] {
+        let error = ClientError { topic: Some(topic.into()), ..error("Metadata", ErrorCode::InvalidTopicException) };
+        let problems = of_failing_clients(&[client("shop", error)], &[]);
+        assert_eq!(format!("{problems:?}").contains("ottla mirror status"), is_reserved, "{problems:?}");
     }
 }
 

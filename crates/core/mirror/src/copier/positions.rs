@@ -9,11 +9,11 @@ use futures_util::{StreamExt as _, stream};
 use ottla_client_core::TopicPartition;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::records::{BatchHeader, parse_header};
+use ottla_protocol::records::parse_header;
 
 use super::obstacles::Task;
 use super::{Copier, Cursor};
-use crate::batches::is_thinned;
+use crate::batches::Fingerprint;
 use crate::client::{CONCURRENT_REQUESTS, FetchLimits};
 use crate::error::{Result, Side};
 use crate::log::LogReader;
@@ -150,16 +150,16 @@ impl Copier<'_> {
         &self,
         source: &Arc<Metadata>,
         partition: &TopicPartition,
-        (offset, crc): (Offset, u32),
+        copied: Fingerprint,
         has_id: bool,
     ) -> Result<Continuity> {
-        let fetched = match self.source.fetch_at(source, partition, offset, FetchLimits::ONE_BATCH).await {
+        let fetched = match self.source.fetch_at(source, partition, copied.offset, FetchLimits::ONE_BATCH).await {
             // The next fetch finds out which end of the log has moved.
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Ok(Continuity::Continues),
             result => result?,
         };
 
-        match parse_header(&fetched.records).map(|found| Likeness::of(&found, offset, crc)) {
+        match parse_header(&fetched.records).map(|found| Likeness::of(Fingerprint::of(&found), copied)) {
             Ok(Likeness::Same) => Ok(Continuity::Continues),
             Ok(Likeness::Other) if has_id => {
                 Ok(Continuity::Broken(Failure::Truncated { partition: partition.partition.get() }))
@@ -202,6 +202,7 @@ fn judge_epoch(partition: &TopicPartition, copied: (LeaderEpoch, Offset), found:
 }
 
 /// How the source's batch at an offset compares with the one that was copied from there.
+#[derive(Debug, PartialEq, Eq)]
 enum Likeness {
     Same,
     /// It differs, but compaction may have done that.
@@ -210,12 +211,40 @@ enum Likeness {
 }
 
 impl Likeness {
-    fn of(found: &BatchHeader, offset: Offset, crc: u32) -> Self {
-        if (found.base_offset, found.crc) == (offset, crc) {
+    fn of(found: Fingerprint, copied: Fingerprint) -> Self {
+        if (found.offset, found.crc) == (copied.offset, copied.crc) {
             return Self::Same;
         }
 
-        let is_rewritten = found.base_offset == offset && (is_thinned(found) || found.attributes.has_delete_horizon());
-        if found.base_offset > offset || is_rewritten { Self::Compacted } else { Self::Other }
+        let is_rewritten = found.offset == copied.offset && (found.is_rewritten || copied.is_rewritten);
+        if found.offset > copied.offset || is_rewritten { Self::Compacted } else { Self::Other }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::Timestamp;
+    use ottla_protocol::records::{BatchBuilder, NewRecord};
+
+    use super::*;
+
+    /// Returns the fingerprint of a batch with two offsets.
+    fn batch(keys: &[&[u8]]) -> Fingerprint {
+        let mut builder = BatchBuilder::new();
+        for key in keys {
+            builder.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(key), value: None, headers: &[] });
+        }
+        Fingerprint::of(&parse_header(&builder.last_offset_delta(1).build()).unwrap())
+    }
+
+    #[test]
+    fn either_replica_may_have_compacted_a_batch_first() {
+        let original = batch(&[b"a", b"b"]);
+        let thinned = batch(&[b"a"]);
+
+        assert_eq!(Likeness::of(thinned, thinned), Likeness::Same);
+        assert_eq!(Likeness::of(thinned, original), Likeness::Compacted);
+        assert_eq!(Likeness::of(original, thinned), Likeness::Compacted);
+        assert_eq!(Likeness::of(batch(&[b"a", b"c"]), original), Likeness::Other);
     }
 }

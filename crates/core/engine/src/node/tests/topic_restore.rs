@@ -355,7 +355,7 @@ fn a_topic_of_a_mirrors_source_is_not_created_automatically() {
         code(m.call(12, request).topics[0].error_code)
     };
 
-    assert_eq!(["orders", "refunds", "other"].map(&mut look_up)[..2], [ErrorCode::PolicyViolation; 2]);
+    assert_eq!(["orders", "refunds", "other"].map(&mut look_up)[..2], [ErrorCode::InvalidTopicException; 2]);
     let topics = &m.node.image().topics;
     assert!(topics.by_name("refunds").is_none() && topics.by_name("other").is_some());
 }

@@ -13,6 +13,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_common::log::LogId;
+use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
 use ottla_protocol::messages::FetchRequest;
@@ -23,7 +24,6 @@ use super::session::{CachedPartition, IdleIndex, Session};
 use super::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::interface::input::RequestId;
-use crate::metadata::names::MAX_NAME_BYTES;
 use crate::primitives::random::Random;
 use crate::primitives::time::Mono;
 use crate::replica::IdleFetch;
@@ -314,7 +314,7 @@ fn current(sessions: &mut OrdMap<i32, Session>, used: SessionUse) -> Option<&mut
 /// Returns whether any topic name is too long to be valid. Such names must not be cached, because the cache counts the
 /// same size for every partition.
 fn has_overlong_name(body: &FetchRequest) -> bool {
-    body.topics.iter().any(|topic| topic.topic.len() > MAX_NAME_BYTES && !topic.partitions.is_empty())
+    body.topics.iter().any(|topic| topic.topic.len() > topic_name::MAX_BYTES && !topic.partitions.is_empty())
 }
 
 const fn uses_ids(requester: &FetchRequester) -> bool {
