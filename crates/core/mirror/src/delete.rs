@@ -70,7 +70,7 @@ async fn check_is_unread(env: &dyn Environment, name: &str, state: &State) -> Re
 
     Err(Error::blocked(format!(
         "these groups read the copies: {}. Stop each, and move it back with `{} --back` and the source's flags, or \
-         delete it with `ottla group delete`",
+         give up its offsets in the copies with `ottla group delete-offsets`",
         abbreviate(&Vec::from_iter(residents.keys())),
         Command::new("mirror move").arg(name).arg(first)
     )))

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_admin::hidden::Writer;
-use ottla_admin::{Commit, Commits, Coordinators};
+use ottla_admin::{Commits, Coordinators};
 use ottla_client_core::{GroupListing, TopicPartition};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_text::abbreviate;
@@ -182,6 +182,7 @@ impl GroupCopier {
     ) -> Result<BTreeSet<Arc<str>>> {
         let Some(mut snapshot) = self.pending.take() else { return Ok(BTreeSet::new()) };
         state.split_groups.clear();
+        state.left_at.retain(|id, _| residents.contains_key(id));
 
         for (id, (group, commits)) in &mut snapshot.groups {
             for (partition, commit) in &mut *commits {
@@ -189,7 +190,7 @@ impl GroupCopier {
             }
 
             if let Some(resident) = residents.get(id) {
-                if snapshot.moved.contains(id) && is_split(group, commits, resident) {
+                if snapshot.moved.contains(id) && is_split(group, commits, resident, &mut state.left_at) {
                     state.split_groups.insert(id.clone());
                 }
 
@@ -229,12 +230,20 @@ impl GroupCopier {
     }
 }
 
-/// Returns whether a group that has moved is active in the source too, where it has `commits`.
-fn is_split(in_source: &GroupListing, commits: &Commits, resident: &Resident) -> bool {
-    let is_ahead = |(partition, commit): (_, &Commit)| {
-        resident.commits.get(partition).is_some_and(|own| own.offset < commit.offset)
-    };
-    !is_idle(in_source) || commits.iter().any(is_ahead)
+/// Returns whether a group that has moved is active in the source too, where it has `commits`. If those are ahead but
+/// have not changed, the group replays records here.
+fn is_split(
+    in_source: &GroupListing,
+    commits: &Commits,
+    resident: &Resident,
+    left_at: &mut BTreeMap<String, i64>,
+) -> bool {
+    let sum = commits.values().map(|commit| commit.offset.get()).fold(0, i64::wrapping_add);
+    let earlier = left_at.entry(in_source.id.clone()).or_insert(sum);
+    if !resident.is_behind(commits) {
+        *earlier = sum;
+    }
+    !is_idle(in_source) || *earlier != sum
 }
 
 /// Moves an offset in a gap at the end of the source's log back to the end of the copy, which is the same position.

@@ -29,6 +29,14 @@ pub(crate) struct Resident {
     pub(crate) has_members: bool,
 }
 
+impl Resident {
+    /// Returns whether one of the group's offsets in the source is further than its own.
+    pub(crate) fn is_behind(&self, in_source: &Commits) -> bool {
+        let mut pairs = in_source.iter().filter_map(|(partition, commit)| Some((self.commits.get(partition)?, commit)));
+        pairs.any(|(own, other)| own.offset < other.offset)
+    }
+}
+
 /// `destination` must be an ordinary client. Its coordinators show offsets in copies only if their group has moved.
 pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> Result<Residents> {
     if !state.topics.values().any(|topic| topic.is_exposed || topic.replaces_exposed) {

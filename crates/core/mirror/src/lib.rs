@@ -18,6 +18,7 @@
 mod batches;
 mod client;
 mod configs;
+mod continuity;
 mod copier;
 mod delete;
 mod environment;
@@ -35,6 +36,7 @@ mod reserved;
 mod run;
 mod seal;
 mod settings;
+mod source_view;
 mod state;
 mod state_topic;
 mod status;

@@ -8,18 +8,19 @@ use std::sync::Arc;
 
 use ottla_admin::hidden::{GroupKind, Writer};
 use ottla_admin::{Commit, Commits};
-use ottla_client_core::GroupListing;
-use ottla_common::extension::mirror::Access;
+use ottla_client_core::{GroupListing, TopicPartition};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Offset;
 use ottla_text::abbreviate;
 
 use crate::client::{Client, all, only};
+use crate::continuity::{Checker, Continuity};
 use crate::environment::Environment;
 use crate::error::{Error, Result, Side};
 use crate::groups::in_copy;
-use crate::homes::{Resident, find_residents};
 use crate::listing::{has_members, kind_of, list_groups, read_positions};
-use crate::state::State;
+use crate::source_view::read_source_view;
+use crate::state::{Failure, Phase, State, TopicState};
 use crate::state_topic::Reader;
 use crate::status::describe_straddling;
 
@@ -38,28 +39,28 @@ pub struct GroupMove {
     pub warnings: Vec<String>,
 }
 
-/// Checks that a group has stopped on both sides, and reads its offsets. This changes nothing.
+/// Checks that a group has stopped on both sides, and reads its offsets. This changes nothing. After a promotion, a
+/// group can still return to the source if it has read only what was copied.
 ///
 /// # Errors
-/// [`Error::Blocked`] if the group has members, or if the copies cannot serve it.
+/// [`Error::Blocked`] if the group has members, or if the other side cannot serve it.
 pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side) -> Result<GroupMove> {
-    let state = Reader::new(env, name).state().await?;
-    state.check_is_copying(name)?;
+    let reader = Reader::new(env, name);
+    let mut state = reader.state().await?;
+    if (to, state.phase) != (Side::Source, Phase::Promoted) {
+        state.check_is_copying(name)?;
+    }
+
     let source = Client::source(env);
-    let destination = Client::destination(env);
     state.check_source(&*source.retry(async || source.metadata().await).await?)?;
+    let listed = find_stopped(&source, group).await?;
 
-    let listed = source.retry(async || list_groups(&source).await).await?.0.into_iter().find(|it| it.id == group);
-    if let Some(listed) = &listed
-        && source.retry(async || has_members(&source, listed).await).await?
-    {
-        return Err(still_running(group, Side::Source));
-    }
-
-    let resident = destination.retry(async || find_residents(&destination, &state).await).await?.remove(group);
-    if resident.as_ref().is_some_and(|resident| resident.has_members) {
-        return Err(still_running(group, Side::Destination));
-    }
+    let destination = Client::destination(env);
+    let here = match find_stopped(&destination, group).await? {
+        Some(listed) => read_settled(&destination, listed).await?,
+        None => Commits::new(),
+    };
+    let (own, others): (Commits, Commits) = here.into_iter().partition(|(it, _)| state.topics.contains_key(&it.topic));
 
     let mut plan = GroupMove {
         mirror: name.to_owned(),
@@ -68,17 +69,22 @@ pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side)
         offsets: Commits::new(),
         warnings: Vec::new(),
     };
-    match (to, listed, resident) {
-        (Side::Source, _, Some(resident)) => plan.take_own_offsets(&state, resident),
-        (Side::Destination, Some(listed), resident) => {
-            plan.take_source_offsets(&source, &state, listed, resident.unwrap_or_default()).await?;
-        }
-        (Side::Source, Some(_), None) | (Side::Destination, None, Some(_)) => {}
-        (_, None, None) => {
-            let group = &plan.group;
+    match (to, listed) {
+        (_, None) if own.is_empty() => {
             return Err(Error::blocked(format!(
                 "the source lists no group {group}; check the id, and the user's ACLs"
             )));
+        }
+        (Side::Destination, None) => {}
+        (Side::Destination, Some(listed)) => {
+            plan.read_source_offsets(&source, &state, listed).await?;
+            notice_failures(&reader, &mut state, &plan.offsets, Side::Source).await?;
+            plan.check_copies(&state, &own)?;
+        }
+        (Side::Source, _) => {
+            check_has_read_only_copies(&state, &own)?;
+            notice_failures(&reader, &mut state, &own, Side::Destination).await?;
+            plan.take_own_offsets(&state, own, &others)?;
         }
     }
     Ok(plan)
@@ -103,48 +109,29 @@ pub async fn apply_move(env: &dyn Environment, plan: &GroupMove) -> Result<()> {
 }
 
 impl GroupMove {
-    async fn take_source_offsets(
-        &mut self,
-        source: &Client<'_>,
-        state: &State,
-        listed: GroupListing,
-        resident: Resident,
-    ) -> Result<()> {
+    async fn read_source_offsets(&mut self, source: &Client<'_>, state: &State, listed: GroupListing) -> Result<()> {
         let group = &self.group;
         if kind_of(&listed) == GroupKind::Share {
             return Err(Error::blocked(format!("{group} is a share group, which moves only with the promotion")));
         }
 
+        let commits = read_settled(source, listed).await?;
         let read = async || {
-            let (_, commits) = read_positions(source, vec![listed.clone()], true).await.remove(0);
-            let (mut copied, others): (Commits, Commits) =
-                all(commits?)?.into_iter().partition(|(partition, _)| state.topics.contains_key(&partition.topic));
-
             let metadata = source.metadata().await?;
-            copied.retain(|partition, _| metadata.partition(partition).is_some());
+            let existing = commits.clone().into_iter().filter(|(partition, _)| metadata.partition(partition).is_some());
+            let (copied, others): (Commits, Commits) =
+                existing.partition(|(it, _)| state.topics.contains_key(&it.topic));
             let ends = all(source.high_watermarks(&metadata, &Vec::from_iter(copied.keys().cloned())).await)?;
-            for (partition, commit) in &mut copied {
-                commit.offset = in_copy(state, partition, commit.offset.min(ends[partition]));
-            }
-            Ok((copied, others.into_keys().find(|partition| metadata.partition(partition).is_some())))
+            Ok((copied, ends, others.into_keys().next()))
         };
-        let (mut offsets, left_out) = source.retry(read).await?;
-
+        let (mut offsets, ends, left_out) = source.retry(read).await?;
         if offsets.is_empty() {
             return Err(Error::blocked(format!("the group {group} has no offsets in the mirror's topics")));
         }
-        let unreadable = topics_where(state, &offsets, |access| access != Access::Readable);
-        if !unreadable.is_empty() {
-            return Err(Error::blocked(format!(
-                "clients cannot read the copy of {}; run the mirror with --readable, and wait until `ottla mirror \
-                 status` shows that they can",
-                abbreviate(&unreadable)
-            )));
-        }
 
-        // A second move must not undo what the group has done since the first.
-        offsets
-            .retain(|partition, commit| resident.commits.get(partition).is_none_or(|own| own.offset < commit.offset));
+        for (partition, commit) in &mut offsets {
+            commit.offset = in_copy(state, partition, commit.offset.min(ends[partition]));
+        }
         self.offsets = offsets;
 
         let straddling = BTreeMap::from_iter(left_out.map(|partition| (group.clone(), partition.topic)));
@@ -152,8 +139,44 @@ impl GroupMove {
         Ok(())
     }
 
-    fn take_own_offsets(&mut self, state: &State, resident: Resident) {
-        let failed = topics_where(state, &resident.commits, |access| access != Access::Readable);
+    /// Checks that the copies can serve the group, and keeps those of its `own` offsets in them that are further.
+    fn check_copies(&mut self, state: &State, own: &Commits) -> Result<()> {
+        let failed = topics_where(state, &self.offsets, |topic| topic.failure.is_some());
+        if !failed.is_empty() {
+            let failed = abbreviate(&failed);
+            return Err(Error::blocked(format!(
+                "the copy of {failed} no longer matches the source; run the mirror, and see `ottla mirror status`"
+            )));
+        }
+
+        let hidden = topics_where(state, &self.offsets, |topic| !topic.is_exposed);
+        if !hidden.is_empty() {
+            let start = if state.settings.is_readable { "" } else { "run the mirror with --readable, and " };
+            return Err(Error::blocked(format!(
+                "clients cannot read the copy of {}; {start}wait until `ottla mirror status` shows that they can",
+                abbreviate(&hidden)
+            )));
+        }
+
+        // A second move must not undo what the group has done since the first.
+        self.offsets.retain(|partition, commit| own.get(partition).is_none_or(|own| own.offset < commit.offset));
+        if self.offsets.keys().any(|partition| own.contains_key(partition)) {
+            self.warnings.push("the group skips from its offsets in this cluster to the source's later ones".into());
+        }
+        Ok(())
+    }
+
+    /// `others` are the group's offsets in the destination's other topics.
+    fn take_own_offsets(&mut self, state: &State, own: Commits, others: &Commits) -> Result<()> {
+        if let Some(other) = others.keys().next() {
+            let text = format!("the group also reads {} in this cluster, where those offsets stay", other.topic);
+            if own.is_empty() {
+                return Err(Error::blocked(format!("{text}. It has none in the mirror's topics")));
+            }
+            self.warnings.push(text);
+        }
+
+        let failed = topics_where(state, &own, |topic| topic.failure.is_some());
         if !failed.is_empty() {
             self.warnings.push(format!(
                 "the copy of {} has failed, so the group continues there at its earlier offsets in the source",
@@ -161,8 +184,9 @@ impl GroupMove {
             ));
         }
 
-        self.offsets = resident.commits;
+        self.offsets = own;
         self.offsets.retain(|partition, _| !failed.contains(&partition.topic));
+        Ok(())
     }
 
     /// Commits as an ordinary client. In the destination, that makes it the group's home.
@@ -183,6 +207,77 @@ impl GroupMove {
             result => result.map(drop),
         }
     }
+}
+
+/// Returns a group, if the client's cluster has it. Fails if it has members.
+async fn find_stopped(client: &Client<'_>, group: &str) -> Result<Option<GroupListing>> {
+    let find = async || match list_groups(client).await?.0.into_iter().find(|listed| listed.id == group) {
+        Some(listed) if has_members(client, &listed).await? => Err(still_running(group, client.side)),
+        listed => Ok(listed),
+    };
+    client.retry(find).await
+}
+
+/// Returns a group's offsets, once no transaction is about to change them.
+async fn read_settled(client: &Client<'_>, group: GroupListing) -> Result<Commits> {
+    let read = async || all(read_positions(client, vec![group.clone()], true).await.remove(0).1?);
+    match client.retry(read).await {
+        Err(error) if error.code() == Some(ErrorCode::UnstableOffsetCommit) => Err(Error::blocked(format!(
+            "an open transaction in {} has offsets of the group; wait until it ends or times out",
+            client.side
+        ))),
+        result => result,
+    }
+}
+
+/// Fails if a group has read what was written after the promotion.
+fn check_has_read_only_copies(state: &State, own: &Commits) -> Result<()> {
+    let is_new = |(partition, commit): &(&TopicPartition, &Commit)| {
+        state.partition(partition).map_or(Offset::ZERO, |copy| copy.end) < commit.offset
+    };
+    match own.iter().find(is_new) {
+        Some((partition, _)) if state.phase == Phase::Promoted => {
+            Err(Error::blocked(format!("the group has read records of {partition} that the source lacks")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Marks the copies as failed in which one of the `offsets` means another record than in the source. The mirror's
+/// process may be down, or may not have noticed yet.
+async fn notice_failures(reader: &Reader<'_>, state: &mut State, offsets: &Commits, from: Side) -> Result<()> {
+    let source = Client::source(reader.client.env);
+    let copies = if state.phase == Phase::Promoted { Client::destination(source.env) } else { reader.client.clone() };
+    let find = async || {
+        let view = read_source_view(&source, state).await?;
+        let mut failures = BTreeMap::new();
+        let mut ends = BTreeMap::new();
+        for (partition, commit) in offsets {
+            let topic = &state.topics[&partition.topic];
+            if view.partition(partition).is_none() || topic.has_other_source(view.topic_id(&partition.topic)) {
+                failures.insert(Arc::clone(&partition.topic), Failure::Recreated);
+            } else if let (None, Some(copy)) = (&topic.failure, state.partition(partition)) {
+                // The saved end lags, so the group may have read further.
+                ends.insert(
+                    partition.clone(),
+                    if from == Side::Source { copy.end } else { copy.end.max(commit.offset) },
+                );
+            }
+        }
+
+        let checker = Checker { source: &source, copies: &copies, state };
+        for (partition, outcome) in checker.check(&view, &ends).await {
+            if let Continuity::Broken(failure) = outcome? {
+                failures.insert(partition.topic, failure);
+            }
+        }
+        Ok(failures)
+    };
+
+    for (name, failure) in source.retry(find).await? {
+        state.topics.entry(name).or_default().failure.get_or_insert(failure);
+    }
+    Ok(())
 }
 
 /// Fails with a retriable error until the copies have the records before the offsets. A consumer would reset an offset
@@ -218,9 +313,9 @@ async fn release(env: &dyn Environment, plan: &GroupMove) -> Result<()> {
     destination.retry(attempt).await
 }
 
-fn topics_where(state: &State, offsets: &Commits, matches: impl Fn(Access) -> bool) -> Vec<Arc<str>> {
+fn topics_where(state: &State, offsets: &Commits, matches: impl Fn(&TopicState) -> bool) -> Vec<Arc<str>> {
     let topics = BTreeSet::from_iter(offsets.keys().map(|partition| &partition.topic));
-    topics.into_iter().filter(|topic| matches(state.topics[*topic].access())).cloned().collect()
+    topics.into_iter().filter(|topic| matches(&state.topics[*topic])).cloned().collect()
 }
 
 fn still_running(group: &str, side: Side) -> Error {

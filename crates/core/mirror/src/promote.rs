@@ -16,8 +16,8 @@ use crate::configs::Defaults;
 use crate::copier::Copier;
 use crate::environment::Environment;
 use crate::error::{Error, Result};
-use crate::groups::Snapshot;
-use crate::homes::{find_old_readers, find_residents};
+use crate::groups::{Snapshot, in_copy};
+use crate::homes::{Residents, find_old_readers, find_residents};
 use crate::listing::has_members;
 use crate::metadata::{Lookups as _, Metadata, id_of};
 use crate::reserved::release_promoted;
@@ -65,6 +65,7 @@ pub async fn await_standstill(
     let destination = Client::destination(env);
     let residents = destination.retry(async || find_residents(&destination, &state).await).await?;
     reasons.extend(find_old_readers(&state, &residents).into_values());
+    reasons.extend(outrun_groups(&state, &after, &residents));
     reasons.extend(changes(&before, &after));
     reasons.extend(open_transactions(&source, &after).await?);
     if !ignores_members {
@@ -97,6 +98,7 @@ pub async fn promote(env: &dyn Environment, name: &str, standstill: Standstill) 
 
     state.phase = Phase::Promoting;
     state.obstacles.clear();
+    state.split_groups.clear();
     state.open_transactions.clear();
     writer.save(&mut state).await?;
     finish(writer, state).await
@@ -242,6 +244,21 @@ fn changes(before: &Snapshot, after: &Snapshot) -> Vec<String> {
     }
 
     reasons
+}
+
+/// Names the groups that have moved, but are further in the source. They would repeat records.
+fn outrun_groups(state: &State, snapshot: &Snapshot, residents: &Residents) -> Option<String> {
+    let mut behind = Vec::new();
+    for (id, (_, commits)) in &snapshot.groups {
+        let mut commits = commits.clone();
+        commits.iter_mut().for_each(|(partition, commit)| commit.offset = in_copy(state, partition, commit.offset));
+        if residents.get(id).is_some_and(|resident| resident.is_behind(&commits)) {
+            behind.push(id);
+        }
+    }
+
+    let advice = "`ottla mirror move` takes those. To keep the ones here, as for a replay, move it --back first";
+    (!behind.is_empty()).then(|| format!("the source has later offsets of {}; {advice}", name_groups(&behind)))
 }
 
 async fn open_transactions(source: &Client<'_>, snapshot: &Snapshot) -> Result<Option<String>> {

@@ -59,6 +59,8 @@ pub(crate) struct State {
     pub(crate) moved_groups: BTreeSet<String>,
     /// Those of them that have members in the source too, or later offsets there.
     pub(crate) split_groups: BTreeSet<String>,
+    /// The sum of each moved group's offsets in the source, when it had just left or was last not ahead there.
+    pub(crate) left_at: BTreeMap<String, i64>,
     /// The groups that also have offsets in topics which the mirror leaves out, each with the first of those.
     pub(crate) straddling_groups: BTreeMap<String, Arc<str>>,
     /// The topics whose open transactions keep newer offsets from being committed.

@@ -220,6 +220,6 @@ fn split_groups(state: &State) -> Option<Problem> {
 /// Returns a warning about the groups that also read topics which stay in the source.
 pub(crate) fn describe_straddling(groups: &BTreeMap<String, Arc<str>>) -> Option<String> {
     let groups = Vec::from_iter(groups.iter().map(|(id, topic)| format!("{id} (reads {topic})")));
-    let advice = "these groups also read topics that the mirror leaves out, so select those before they move";
+    let advice = "these groups also read topics that the mirror leaves out, and work only once this cluster has those";
     (!groups.is_empty()).then(|| format!("{advice}: {}", abbreviate(&groups)))
 }

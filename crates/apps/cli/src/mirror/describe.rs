@@ -77,5 +77,6 @@ pub(super) fn explain(problem: &Problem, phase: Phase) -> String {
         | Failure::Overlap { .. }
         | Failure::UnknownOrigin { .. } => "To copy it again as the source has it now,",
     };
-    format!("{problem}. {preparation} run `{}` in the destination", Command::new("topic delete").arg(topic))
+    let delete = Command::new("topic delete").arg(topic);
+    format!("{problem}. {preparation} run `{delete}` in the destination, after you have stopped any readers there")
 }

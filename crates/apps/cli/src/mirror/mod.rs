@@ -98,7 +98,7 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let copies = if topics.is_empty() {
         "but no topics".to_owned()
     } else {
-        format!("with {}: {}", plural(topics.len(), "hidden topic"), abbreviate(&topics))
+        format!("with {}: {}", plural(topics.len(), "copied topic"), abbreviate(&topics))
     };
 
     cx.note(format!("This deletes the mirror {name}, {copies}."));

@@ -86,6 +86,11 @@ pub(super) async fn run(args: RunArgs, cx: &Context) -> Result<()> {
         is_readable: args.readable || existing.as_ref().is_some_and(|status| status.settings.is_readable),
     };
 
+    let selection = |it: &Settings| (it.topics.clone(), it.excluded_topics.clone());
+    if existing.as_ref().is_some_and(|status| selection(&status.settings) != selection(&settings)) {
+        cx.warn("the last run had other --topic or --exclude-topic flags, which no longer apply");
+    }
+
     // A restart with the same flags must work even while the source is down.
     let has_new_settings = existing.is_none_or(|status| status.settings != settings);
     if args.dry_run.is_set() || has_new_settings {

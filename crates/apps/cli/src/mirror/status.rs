@@ -76,7 +76,10 @@ pub(super) fn report(status: &Status) -> Report {
         ("Progress", describe_lag(status).into()),
         ("Groups", groups.into()),
     ]);
-    report = report.table(Table::new(["TOPIC", "PARTITIONS", "COPIED", "LAG", "NOTE"], status.topics.iter().map(row)));
+    report = report.table(Table::new(
+        ["TOPIC", "PARTITIONS", "COPIED", "LAG", "NOTE"],
+        status.topics.iter().map(|topic| row(topic, status.phase)),
+    ));
     if status.settings.is_readable && status.phase == Phase::Copying && !status.homes.is_empty() {
         report = report.table(Table::new(["GROUP", "HOME"], status.homes.iter().map(group_row)));
     }
@@ -105,14 +108,14 @@ fn group_row(group: &GroupStatus) -> [Cell; 2] {
     [group.id.clone().into(), home]
 }
 
-fn row(topic: &TopicStatus) -> [Cell; 5] {
+fn row(topic: &TopicStatus, phase: Phase) -> [Cell; 5] {
     let note = if topic.failure.is_some() {
         Cell::from("failed").bad()
     } else if let Some(overtaking) = describe_overtaking(topic) {
         Cell::from(overtaking).warn()
     } else if topic.empty > 0 {
         Cell::from(format!("the source returns no records for its last {}", plural(topic.empty, "offset"))).warn()
-    } else if topic.access == Access::Readable {
+    } else if topic.access == Access::Readable && phase == Phase::Copying {
         Cell::from("readable").good()
     } else {
         Cell::from("")

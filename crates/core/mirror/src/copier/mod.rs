@@ -16,7 +16,6 @@ mod gaps;
 mod obstacles;
 mod positions;
 mod records;
-mod source_view;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -7,12 +7,12 @@ use futures_util::future::join;
 use ottla_protocol::ErrorCode;
 
 use super::obstacles::Task;
-use super::source_view::read_source_view;
 use super::{CONFIG_INTERVAL, Copier};
 use crate::configs::{changes, new_topic, tombstone_retention_ms};
 use crate::error::{Error, Side};
 use crate::metadata::{Metadata, Topic, id_of};
 use crate::plan::NAME_IS_TAKEN;
+use crate::source_view::read_source_view;
 use crate::state::{Failure, PartitionState, TopicState};
 
 const MISSING_IN_SOURCE: &str = "the source does not list the topic, so it was deleted or its ACLs have changed. To \

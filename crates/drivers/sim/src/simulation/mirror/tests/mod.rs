@@ -1,14 +1,15 @@
 //! Runs a few moves, and the public bug reports about other mirrors.
 
+mod moves;
+
 use std::time::Duration;
 
 use ottla_admin::NewTopic;
-use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Side, Status};
+use ottla_mirror::{Difference, Error, Failure, Phase, Problem, Status};
 use ottla_protocol::ids::Offset;
 
 use super::super::host::Host;
 use super::super::network::Fault;
-use super::reader::READER;
 use super::testbed::TaskId;
 use super::workload::{Application, COMPACTED, OUTPUT, TOPICS, TRIMMED};
 use super::world::{DESTINATION, SOURCE, World};
@@ -172,30 +173,6 @@ fn a_truncation_fails_the_copy_although_the_log_has_grown_back() {
             .iter()
             .any(|(topic, difference)| topic == "input" && matches!(difference, Difference::Unequal(_)))
     );
-}
-
-#[test]
-fn a_group_moves_back_and_forth_and_is_told_if_its_copy_fails() {
-    let mut running = Running::with(|mirroring| {
-        mirroring.settings.is_readable = true;
-        !mirroring.facts.has_short_tombstones && !mirroring.testbed.hides_topic_ids
-    });
-
-    for home in [Side::Destination, Side::Source, Side::Destination] {
-        let before = running.mirroring.reader.progress.borrow().committed;
-        assert!(running.mirroring.move_reader().unwrap());
-        running.wait(12);
-
-        let status = running.mirroring.status().unwrap().unwrap();
-        let group = status.homes.iter().find(|group| group.id == READER).unwrap();
-        assert_eq!((group.home, group.is_on_both_sides), (home, false));
-        assert!(running.mirroring.reader.progress.borrow().committed > before);
-    }
-
-    running.mirroring.stop_reader().unwrap();
-    running.mirroring.start_reader();
-    let status = running.interrupt(|mirroring| mirroring.recreate_topic(OUTPUT).unwrap());
-    assert!(running.mirroring.reader.progress.borrow().is_turned_away, "{status:?}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::metadata::{Metadata, Topic};
 use crate::state::{State, TopicState};
 
 /// Returns metadata in which a topic without an id is older than its copy only if all brokers say so.
-pub(super) async fn read_source_view(source: &Client<'_>, state: &State) -> Result<Arc<Metadata>> {
+pub(crate) async fn read_source_view(source: &Client<'_>, state: &State) -> Result<Arc<Metadata>> {
     let mut metadata = source.metadata().await?;
     state.check_source(&metadata)?;
 
