@@ -9,6 +9,8 @@ use ottla_client::admin::{ConfigEntry, ConfigResource, OffsetSpec, TopicDescript
 use ottla_client::{Admin, Error, ErrorCode, Offset, Result, Timestamp};
 use ottla_common::config::topic;
 use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_common::config::topic::restore::MIRROR_ACCESS;
+use ottla_common::extension::mirror::Access;
 use ottla_common::log::{Forecast, WaitsFor};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,7 +20,8 @@ use crate::topic_usage::{LastWrites, times_of};
 use crate::units::{format_bytes, format_duration};
 use crate::{DETAIL_TIMEOUT, MAX_CLOCK_SKEW_MS, now_ms};
 
-const CONFIGS: [&str; 3] = [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name];
+const CONFIGS: [&str; 4] =
+    [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name, MIRROR_ACCESS];
 
 /// The Unix times of the years 2001 to 2286 in seconds. As milliseconds, they are all in 1970.
 const TIMES_IN_SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;
@@ -49,6 +52,8 @@ struct Policy {
     compacts: bool,
     retention_ms: Option<i64>,
     retention_bytes: Option<u64>,
+    /// [`Access::Hidden`] unless the topic is a mirror's copy that clients can see.
+    access: Access,
 }
 
 /// A partition that has records.
@@ -191,7 +196,7 @@ impl Span {
 impl Policy {
     /// Returns `None` if a config is missing or invalid.
     fn of(entries: &[ConfigEntry]) -> Option<Self> {
-        let [policy, retention_ms, retention_bytes] =
+        let [policy, retention_ms, retention_bytes, access] =
             CONFIGS.map(|name| entries.iter().find(|entry| entry.name == name)?.value.as_deref());
 
         Some(Self {
@@ -199,11 +204,17 @@ impl Policy {
             compacts: policy?.contains("compact"),
             retention_ms: parse_limit(retention_ms?)?.and_then(|ms| ms.try_into().ok()),
             retention_bytes: parse_limit(retention_bytes?)?,
+            access: Access::of_config(access),
         })
     }
 
     /// Says what the topic keeps, and what happens next to these partitions.
     fn explain(self, spans: &[Span], now_ms: i64) -> String {
+        if self.access != Access::Hidden {
+            let access = self.access.name();
+            return format!("This is a mirror's {access} copy, which keeps what its source keeps until the promotion.");
+        }
+
         let mut sentences = vec![self.describe()];
         if !self.deletes || (self.retention_ms.is_none() && self.retention_bytes.is_none()) {
             return sentences.join(" ");
@@ -279,8 +290,13 @@ mod tests {
 
     const NOW_MS: i64 = 1_800_000_000_000;
     const HOUR_MS: i64 = 3_600_000;
-    const HOURLY: Policy =
-        Policy { deletes: true, compacts: false, retention_ms: Some(HOUR_MS), retention_bytes: None };
+    const HOURLY: Policy = Policy {
+        deletes: true,
+        compacts: false,
+        retention_ms: Some(HOUR_MS),
+        retention_bytes: None,
+        access: Access::Hidden,
+    };
 
     fn in_hours(hours: i64) -> Timestamp {
         Timestamp::new(NOW_MS + hours * HOUR_MS)

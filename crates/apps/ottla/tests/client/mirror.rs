@@ -110,9 +110,11 @@ async fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_
         run(&it.destination, &format!("mirror move shop billing --source {}{flags}", it.source.bootstrap())).success()
     };
 
+    let is_shown_as_copy = || run(&it.destination, "topic describe orders").success().contains("readable copy");
+
     move_group("");
+    assert!(is_shown_as_copy());
     assert_eq!(consume(&it.destination), "new\n".repeat(10));
-    assert!(run(&it.destination, "mirror delete shop --yes").failure(exit::CHECK_FAILED).contains("billing"));
 
     move_group(" --back");
     produce("second");
@@ -126,8 +128,22 @@ async fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_
 
     it.mirror("promote shop --settle 100ms").success();
     assert_eq!(consume(&it.destination), "third\n");
+    assert!(!is_shown_as_copy());
     assert_eq!(auto_create(&it.destination, "refunds").await, Some(ErrorCode::InvalidTopicException));
     assert_eq!(auto_create(&it.destination, "unrelated").await, None);
+}
+
+#[test]
+fn a_mirror_is_deleted_once_its_groups_have_given_up_their_offsets_as_advised() {
+    let it = Move::to(Cluster::own(1));
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --readable").split(' ')));
+    it.destination.await_topic("orders");
+    run(&it.destination, "consume orders --group billing --exit-at-end").success();
+
+    let error = run(&it.destination, "mirror delete shop --yes").failure(exit::CHECK_FAILED);
+    assert!(error.contains("ottla group delete-offsets"), "{error}");
+    run(&it.destination, "group delete-offsets billing --topic orders --yes").success();
+    run(&it.destination, "mirror delete shop --yes").success();
 }
 
 #[test]
