@@ -243,8 +243,8 @@ fn check_has_read_only_copies(state: &State, own: &Commits) -> Result<()> {
     }
 }
 
-/// Marks the copies as failed in which one of the `offsets` means another record than in the source. The mirror's
-/// process may be down, or may not have noticed yet.
+/// Marks the copies as failed in which one of the `offsets` means another record than in the source. The offsets
+/// are those of the side `from`. The mirror's process may be down, or may not have noticed yet.
 async fn notice_failures(reader: &Reader<'_>, state: &mut State, offsets: &Commits, from: Side) -> Result<()> {
     let source = Client::source(reader.client.env);
     let copies = if state.phase == Phase::Promoted { Client::destination(source.env) } else { reader.client.clone() };
@@ -254,14 +254,12 @@ async fn notice_failures(reader: &Reader<'_>, state: &mut State, offsets: &Commi
         let mut ends = BTreeMap::new();
         for (partition, commit) in offsets {
             let topic = &state.topics[&partition.topic];
-            if view.partition(partition).is_none() || topic.has_other_source(view.topic_id(&partition.topic)) {
+            if view.topic(&partition.topic).is_none() || topic.has_other_source(view.topic_id(&partition.topic)) {
                 failures.insert(Arc::clone(&partition.topic), Failure::Recreated);
             } else if let (None, Some(copy)) = (&topic.failure, state.partition(partition)) {
                 // The saved end lags, so the group may have read further.
-                ends.insert(
-                    partition.clone(),
-                    if from == Side::Source { copy.end } else { copy.end.max(commit.offset) },
-                );
+                let end = if from == Side::Source { copy.end } else { copy.end.max(commit.offset) };
+                ends.insert(partition.clone(), end);
             }
         }
 
