@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use ottla_common::config::topic::restore::{MIRROR_ACCESS, MIRROR_SOURCE_TOPICS, RESTORE_ID};
 use ottla_common::config::{ConfigKey, ConfigType, Cost, GROUP, Owner, UpdateMode, Validator, broker, topic};
 use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -47,9 +48,9 @@ impl Fixture {
 
         let mut keys = Vec::new();
         for (resource, key) in of_cluster.chain(of_topic) {
-            // A topic gets its restore id only when it is created.
+            // A topic gets its restore id only when it is created, and a mirror's configs only with that.
             if matches!(key.update, UpdateMode::ClusterWide(owner, _) if owner != Owner::Portable)
-                && key.name != topic::restore::RESTORE_ID
+                && ![RESTORE_ID, MIRROR_ACCESS, MIRROR_SOURCE_TOPICS].contains(&key.name)
             {
                 self.run(&format!("config set {resource} {}={} --yes", key.name, sample(key)), exit::SUCCESS);
                 keys.push(key);
@@ -101,7 +102,6 @@ fn sample(key: &ConfigKey) -> &'static str {
     match (key.kind, key.validator) {
         (ConfigType::Boolean, _) => "false",
         (_, Validator::ThrottledReplicas) => "*",
-        (_, Validator::OneOf([first, ..])) => first,
         (_, Validator::AtLeast(8..)) => "777777777",
         _ => "7",
     }

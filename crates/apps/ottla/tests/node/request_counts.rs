@@ -106,7 +106,12 @@ fn a_seek_and_a_restore_look_up_all_groups_and_partitions_together() {
     }
     run(&node, "backup now", exit::SUCCESS);
     let restore = || run(&node, &format!("restore {url} --topic wide"), exit::SUCCESS);
-    assert_batched(&node, &["Metadata", "Produce", "FindCoordinator"], restore);
+    let writes = || node.metrics()["ottla_request_duration_seconds_count{api=\"Produce\"}"];
+    let earlier_writes = writes();
+    assert_batched(&node, &["Metadata", "FindCoordinator"], restore);
+
+    // Each partition takes one request for its records. Empty writes look up the ends of all.
+    assert!(writes() - earlier_writes < 1.5 * COUNT as f64);
 
     let topic = items(&node, "topic describe wide");
     assert_eq!(topic[0]["offsets"], COUNT);

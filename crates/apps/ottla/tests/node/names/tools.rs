@@ -39,6 +39,7 @@ const WITH_MIRROR: &[&str] = &[
     "mirror run --source SOURCE --source-registry REGISTRY --topic=TOPIC --dry-run MIRROR",
     "mirror status MIRROR",
     "mirror verify --source SOURCE MIRROR",
+    "! mirror move --source SOURCE -- MIRROR NAME",
     "mirror promote --source SOURCE --settle 1ms --yes MIRROR",
 ];
 const AFTER_PROMOTION: &[&str] = &[
