@@ -1,5 +1,6 @@
 """Follows docs/operate/mirror.md while an exactly-once Streams application with Avro runs, and nodes fail."""
 
+import contextlib
 import json
 import os
 import signal
@@ -54,7 +55,10 @@ def test_mirror_from_secure_cluster(kafka, directory):
 
         password = source.mirror_login.password.encode()
         files = [path for node in move.destination.nodes for path in node.data.rglob("*") if path.is_file()]
-        assert not [path for path in files if password in path.read_bytes()]
+        for path in files:
+            # The nodes still run, and delete files.
+            with contextlib.suppress(FileNotFoundError):
+                assert password not in path.read_bytes(), path
 
 
 def in_a_month():
