@@ -83,6 +83,8 @@ fn every_advertised_version_gets_a_response() {
         "offsets.topic.num.partitions=1",
         "transaction.state.log.num.partitions=1",
         "ottla.transaction.state.log.auto.replication.enable=false",
+        // Self-healing would give node 2 its share of the replicas, and so perhaps a coordinator.
+        "ottla.balancer.mode=off",
     ]
     .map(|it| ["--set", it]);
     let args =
