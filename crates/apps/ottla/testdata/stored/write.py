@@ -96,22 +96,30 @@ def write_backup(ottla: Ottla) -> Contents:
 
 
 def write_mirror(ottla: Ottla) -> Contents:
-    """The two clusters of the mirror `shop`, whose process was killed and has missed some writes."""
+    """The two clusters of the mirror `shop`, which has moved a group, was killed, and has missed some writes."""
     with ottla.start("source") as source, ottla.start("data") as destination:
         writer = Writer(source)
         writer.add_topic("orders", 3, SMALL_SEGMENTS, records=60)
         writer.add_topic("excluded", 1, {}, records=1)
         writer.add_transactions("payments", group="processor")
         writer.commit_offsets("billing", "orders")
+        writer.commit_offsets("reports", "orders")
         writer.add_schema("orders-value", ["a"])
 
         def has_caught_up() -> bool:
             mirrors = destination.run("mirror status")
-            return any(mirror["lag"] == 0 and mirror["groups"] == 2 for mirror in mirrors)
+            return any(mirror["lag"] == 0 and mirror["groups"] == 3 for mirror in mirrors)
+
+        def has_moved() -> bool:
+            return any(group["home"] == "destination" for group in destination.run("mirror status shop")[0]["homes"])
 
         flags = ["--source", source.kafka_address, "--source-registry", f"http://{source.registry_address}"]
-        with ottla.spawn("mirror", "run", "shop", "--exclude-topic=excluded", *flags, *destination.connection_flags()):
+        flags += ["--exclude-topic=excluded", "--readable"]
+        with ottla.spawn("mirror", "run", "shop", *flags, *destination.connection_flags()):
             wait_until("the mirror has caught up", has_caught_up)
+            wait_until("the copies are readable", lambda: "orders" in str(destination.run("topic list")))
+            destination.run(f"mirror move shop reports --source {source.kafka_address}")
+            wait_until("the mirror has noticed the move", has_moved)
 
         writer.produce("orders", 30)
         writer.commit_offsets("billing", "orders")
