@@ -100,7 +100,13 @@ impl Mirroring {
         for (topic, index) in all_partitions() {
             let difference = match (self.read_log(SOURCE, topic, index), self.read_log(DESTINATION, topic, index)) {
                 (None, None) => None,
-                (Some(source), Some(copy)) => find_difference(&source, &copy, topic == COMPACTED),
+                (Some(mut source), Some(copy)) => {
+                    // A failover of the source can undo a trim that the mirror has already followed.
+                    if topic == TRIMMED && self.testbed.world.trims.borrow().contains(&(index, copy.offsets.start)) {
+                        source.offsets.start = source.offsets.start.max(copy.offsets.start);
+                    }
+                    find_difference(&source, &copy, topic == COMPACTED)
+                }
                 (Some(_), None) | (None, Some(_)) => Some("only one side has it".to_owned()),
             };
             if let Some(difference) = difference {

@@ -39,7 +39,7 @@ pub(super) struct Testbed {
     random: Random,
     pub(super) clusters: [Simulation; 2],
     pub(super) ids: [String; 2],
-    world: Rc<World>,
+    pub(super) world: Rc<World>,
     tasks: OrdMap<TaskId, LocalBoxFuture<'static, ()>>,
     queue: Queue<Scheduled>,
     exchanges: [Exchange; 2],

@@ -166,9 +166,10 @@ impl World {
             return Some(());
         }
 
-        let offset = end - self.below(4).cast_signed();
-        let partitions =
-            vec![DeleteRecordsPartition { partition_index: index, offset: offset.max(0), ..Default::default() }];
+        let offset = (end - self.below(4).cast_signed()).max(0);
+        self.trims.borrow_mut().insert((index, offset));
+
+        let partitions = vec![DeleteRecordsPartition { partition_index: index, offset, ..Default::default() }];
         let topics = vec![DeleteRecordsTopic { name: topic.to_owned(), partitions, ..Default::default() }];
         let request = DeleteRecordsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() };
         self.request(SOURCE, Route::Leader(topic, index), 2, request).await.map(drop)

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use ottla_admin::Admin;
 use ottla_client_core::Now;
+use ottla_collections::OrdSet;
 use ottla_mirror::{Endpoint, Environment, Event};
 use ottla_protocol::ids::Timestamp;
 
@@ -19,11 +20,18 @@ pub(super) struct World {
     pub(super) transport: Transport,
     pub(super) random: RefCell<Random>,
     pub(super) notes: RefCell<Vec<String>>,
+    /// The offsets up to which an application has tried to trim its topic, each with the index of the partition.
+    pub(super) trims: RefCell<OrdSet<(i32, i64)>>,
 }
 
 impl World {
     pub(super) fn new(random: Random) -> Self {
-        Self { transport: Transport::default(), random: RefCell::new(random), notes: RefCell::default() }
+        Self {
+            transport: Transport::default(),
+            random: RefCell::new(random),
+            notes: RefCell::default(),
+            trims: RefCell::default(),
+        }
     }
 
     pub(super) fn below(&self, bound: u64) -> u64 {
