@@ -236,7 +236,10 @@ impl Context {
 
         Err(match &connection.origin {
             None if is_refused => error.hint("start a node with `ottla start`, or name a cluster with -b HOST:PORT"),
-            None => error.hint("name a cluster with -b HOST:PORT"),
+            None => error.hint("name a cluster with -b HOST:PORT").hint(
+                "if this node is secured, add --config with a client's properties, or with its own \
+                 ottla-data/security/node.properties",
+            ),
             Some(origin) => error.hint(format!("check that the broker is running, and the address in {origin}")),
         })
     }

@@ -106,7 +106,7 @@ pub(crate) fn run(args: ProfileArgs, cx: &Context) -> Result<()> {
 }
 
 /// Saves client properties as the profile `name`, and replaces any profile of that name. Only the user can read the
-/// file. Returns whether the profile became the current one, which happens only if no profile was current before.
+/// file. Returns whether it is the current profile. It becomes that only if no profile was current before.
 ///
 /// # Errors
 /// The name is invalid, or the profile's directory cannot be read or written.
@@ -115,11 +115,11 @@ pub fn save(name: &str, properties: &[(String, String)]) -> Result<bool, String>
         let profiles = Profiles::locate()?;
         profiles.write(name, &properties.iter().cloned().collect())?;
 
-        let is_first = profiles.current()?.is_none();
-        if is_first {
+        let current = profiles.current()?;
+        if current.is_none() {
             profiles.set_current(Some(name))?;
         }
-        Ok(is_first)
+        Ok(current.is_none_or(|current| current == name))
     };
     save().map_err(|error| error.to_string())
 }

@@ -154,6 +154,13 @@ fn print_next_steps(node: NodeId, plan: &Plan) -> io::Result<()> {
     }
 
     writeln!(out, "2. Start each lost node on an empty data directory, with its previous node.id and --join.")?;
+    if plan.is_secured {
+        writeln!(
+            out,
+            "   If this node runs with --secure, add that and --join-bundle with a copy of its join.bundle."
+        )?;
+    }
+    writeln!(out, "   The newest records can stay unreadable until a second replica has caught up.")?;
     writeln!(out, "3. Follow `ottla cluster health` until it passes.")?;
 
     if plan.is_secured {

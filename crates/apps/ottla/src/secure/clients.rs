@@ -56,7 +56,7 @@ impl AdminAccess {
         self.has_profile = saved.is_ok();
 
         match saved {
-            Ok(true) => tracing::info!("Saved the profile \"{PROFILE}\", which ottla's commands now use by default"),
+            Ok(true) => tracing::info!("Saved the profile \"{PROFILE}\", which ottla's commands use by default"),
             Ok(false) => tracing::info!("Saved the profile \"{PROFILE}\"; select it with --profile {PROFILE}"),
             Err(why) => tracing::info!(
                 "Did not save the profile \"{PROFILE}\": {why}. To create a profile, run: {}",

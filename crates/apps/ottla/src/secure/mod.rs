@@ -93,7 +93,7 @@ impl Secure {
         if secure.is_admin_pending() {
             tracing::info!(
                 bundle = %secure.join_bundle().display(),
-                "Securing an existing cluster. Copy the bundle, which is secret, to all its other nodes, and restart \
+                "Securing an existing cluster. Copy the bundle, which is secret, to any other nodes, and restart \
                  each with: --secure --join-bundle join.bundle"
             );
         }

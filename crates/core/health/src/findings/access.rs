@@ -174,7 +174,13 @@ impl Finding for DeniedAccess {
             Denial::Transaction { id } => format!("use the transactional id {id}"),
             Denial::Other { api, error } => format!("complete its {api} requests ({error})"),
         };
-        format!("{DENIED_BY_ACLS} {} to {action}.", self.clients)
+        let denial = format!("{DENIED_BY_ACLS} {} to {action}.", self.clients);
+        if self.clients.is_stuck || self.is_admin_request {
+            return denial;
+        }
+
+        // A broker does not record why it has denied a request.
+        format!("{denial} Other requests have succeeded since, so a new ACL or the end of a hold may have solved this.")
     }
 
     fn remedy(&self) -> Remedy {

@@ -61,7 +61,10 @@ impl Finding for HeldRecords {
         };
 
         match self.stage {
-            HoldStage::Keeping => format!("The topic {topic} keeps {size} of expired records, because {reason}."),
+            HoldStage::Keeping => format!(
+                "The topic {topic} keeps {size} of expired records, because {reason}. This is counted again at the next \
+                 check of retention, by default within five minutes."
+            ),
             HoldStage::Ending { node, capacity_bytes } => format!(
                 "The topic {topic} keeps {size} of expired records on broker {node}, because {reason}. Retention will \
                  delete them once that disk has taken {} more.",

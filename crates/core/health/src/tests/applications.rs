@@ -72,6 +72,16 @@ fn a_failing_application_is_named_but_leaves_the_cluster_healthy() {
 }
 
 #[test]
+fn a_denial_may_be_solved_only_if_the_client_has_used_its_topic_since() {
+    let denial = ClientError { topic: Some("orders".into()), ..error("Metadata", ErrorCode::TopicAuthorizationFailed) };
+    for (written_ms, may_be_solved) in [(ERROR_MS - 1, false), (ERROR_MS + 1, true)] {
+        let client = Client { produces: writes("orders", written_ms), ..client("shop", denial.clone()) };
+        let sentence = &of_failing_clients(&[client], &[])[0].sentence;
+        assert_eq!(sentence.contains("may have solved this"), may_be_solved, "{sentence}");
+    }
+}
+
+#[test]
 fn an_invalid_topic_with_a_legal_name_is_one_that_a_mirror_has_reserved() {
     for (topic, is_reserved) in [("refunds", true), ("re funds", false)] {
         let error = ClientError { topic: Some(topic.into()), ..error("Metadata", ErrorCode::InvalidTopicException) };
