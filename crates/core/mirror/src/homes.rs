@@ -13,7 +13,7 @@ use ottla_protocol::ErrorCode;
 use ottla_text::abbreviate;
 
 use crate::client::{Client, all};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::listing::{is_idle, kind_of, list_groups, read_positions};
 use crate::state::State;
 
@@ -49,7 +49,10 @@ pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> R
     let mut residents = find_subscribers(destination, state, &groups).await?;
 
     for (group, commits) in read_positions(destination, groups, false).await {
-        let mut commits = commits?;
+        let mut commits = match commits {
+            Err(error) if is_out_of_sight(&error) => continue,
+            commits => commits?,
+        };
         commits.retain(|partition, _| state.topics.contains_key(&partition.topic));
         if !commits.is_empty() {
             let resident = residents.entry(group.id.clone()).or_default();
@@ -78,13 +81,19 @@ pub(crate) fn find_old_readers(state: &State, residents: &Residents) -> BTreeMap
     reasons
 }
 
+/// Returns whether a listed group is gone, or belongs to somebody else. The mirror's rights on the cluster list all
+/// groups, but it needs rights only on those that it copies.
+fn is_out_of_sight(error: &Error) -> bool {
+    matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::GroupAuthorizationFailed))
+}
+
 async fn find_subscribers(destination: &Client<'_>, state: &State, groups: &[GroupListing]) -> Result<Residents> {
     let active = Vec::from_iter(groups.iter().filter(|group| !is_idle(group)).map(|group| group.id.clone()));
 
     let mut residents = Residents::new();
     for (id, described) in destination.admin.describe_groups(active).await {
         let members = match destination.side.own(described) {
-            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => continue,
+            Err(error) if is_out_of_sight(&error) => continue,
             described => described?.members,
         };
 

@@ -81,10 +81,13 @@ pub async fn plan_move(env: &dyn Environment, name: &str, group: &str, to: Side)
             notice_failures(&reader, &mut state, &plan.offsets, Side::Source).await?;
             plan.check_copies(&state, &own)?;
         }
-        (Side::Source, _) => {
+        (Side::Source, listed) => {
             check_has_read_only_copies(&state, &own)?;
             notice_failures(&reader, &mut state, &own, Side::Destination).await?;
             plan.take_own_offsets(&state, own, &others)?;
+            if let Some(listed) = listed {
+                plan.compare_with_source(&state, &read_settled(&source, listed).await?);
+            }
         }
     }
     Ok(plan)
@@ -179,7 +182,7 @@ impl GroupMove {
         let failed = topics_where(state, &own, |topic| topic.failure.is_some());
         if !failed.is_empty() {
             self.warnings.push(format!(
-                "the copy of {} has failed, so the group continues there at its earlier offsets in the source",
+                "the copy of {} has failed, so the group continues there as if it had never moved",
                 abbreviate(&failed)
             ));
         }
@@ -187,6 +190,24 @@ impl GroupMove {
         self.offsets = own;
         self.offsets.retain(|partition, _| !failed.contains(&partition.topic));
         Ok(())
+    }
+
+    /// Handles the offsets of a move back that would rewind the group. After a promotion, the destination no longer
+    /// follows the source, so they are what an earlier move back has left behind.
+    fn compare_with_source(&mut self, state: &State, in_source: &Commits) {
+        let rewinds = |partition: &TopicPartition, own: &Commit| {
+            in_source.get(partition).is_some_and(|other| own.offset < in_copy(state, partition, other.offset))
+        };
+        if !self.offsets.iter().any(|(partition, own)| rewinds(partition, own)) {
+            return;
+        }
+
+        if state.phase == Phase::Promoted {
+            self.offsets.retain(|partition, own| !rewinds(partition, own));
+            self.warnings.push("the group keeps its later offsets in the source".into());
+        } else {
+            self.warnings.push("the group had later offsets in the source, and so repeats records there".into());
+        }
     }
 
     /// Commits as an ordinary client. In the destination, that makes it the group's home.
@@ -287,8 +308,9 @@ async fn check_arrival(destination: &Client<'_>, offsets: &Commits) -> Result<()
 
     let is_ahead = |(partition, commit): &(_, &Commit)| commit.offset > ends[*partition];
     let Some((partition, _)) = offsets.iter().find(is_ahead) else { return Ok(()) };
-    let message =
-        Some(format!("the copy of {partition} has not reached the group's offset; see `ottla mirror status`"));
+    let message = Some(format!(
+        "the copy of {partition} has not reached the group's offset; check that `ottla mirror run` is running"
+    ));
     Err(Error::Request { side: Side::Destination, code: ErrorCode::OffsetNotAvailable, message })
 }
 

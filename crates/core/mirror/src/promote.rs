@@ -257,7 +257,8 @@ fn outrun_groups(state: &State, snapshot: &Snapshot, residents: &Residents) -> O
         }
     }
 
-    let advice = "`ottla mirror move` takes those. To keep the ones here, as for a replay, move it --back first";
+    let advice = "`ottla mirror move` takes those. To keep the ones here, as for a replay, add --back, which needs READ \
+                  on the group in the source, and promote without starting the group";
     (!behind.is_empty()).then(|| format!("the source has later offsets of {}; {advice}", name_groups(&behind)))
 }
 

@@ -147,6 +147,20 @@ fn a_mirror_is_deleted_once_its_groups_have_given_up_their_offsets_as_advised() 
 }
 
 #[test]
+fn a_group_that_the_mirror_may_list_but_not_describe_does_not_stop_it() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let it = Move::to(Cluster::own_with(1, &[authorizer, "allow.everyone.if.no.acl.found=true"]));
+    run(&it.destination, "produce news hello --create").success();
+    run(&it.destination, "consume news --group private --from @earliest --exit-at-end").success();
+    run(&it.destination, "acl add --principal nora --group private --operation read").success();
+    wait_until(|| run(&it.destination, "acl list").success().contains("nora"));
+
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --readable").split(' ')));
+    it.destination.await_topic("orders");
+    it.mirror("promote shop --settle 100ms").success();
+}
+
+#[test]
 fn a_taken_name_or_schema_id_blocks_the_mirror_before_it_changes_anything() {
     let it = Move::to(Cluster::own(1));
     register(&it.source, "orders-value", &["a"]);

@@ -121,6 +121,9 @@ fn a_replay_is_no_problem_but_later_commits_in_the_source_block_the_promotion() 
     let standstill = async |world: &World| ottla_mirror::await_standstill(world, NAME, Duration::ZERO, false).await;
     assert_blocked(running.execute(standstill), "the source has later offsets");
 
+    let back = running.plan(Side::Source).unwrap();
+    assert!(back.warnings[0].contains("repeats records"), "{back:?}");
+
     let plan = running.plan(Side::Destination).unwrap();
     running.execute(async move |world| ottla_mirror::apply_move(world, &plan).await).unwrap();
     running.execute(standstill).unwrap();
@@ -136,6 +139,11 @@ fn a_group_returns_after_the_promotion_unless_it_has_read_new_records() {
     let plan = running.plan(Side::Source).unwrap();
     assert_eq!(Vec::from_iter(plan.offsets.values().map(|commit| commit.offset)), [running.committed()]);
     running.execute(async move |world| ottla_mirror::apply_move(world, &plan).await).unwrap();
+
+    // The command is repeated after the group has continued in the source.
+    running.commit(DESTINATION, Offset::ZERO);
+    let repeated = running.plan(Side::Source).unwrap();
+    assert!(repeated.offsets.is_empty() && repeated.warnings[0].contains("keeps its later"), "{repeated:?}");
 
     running.commit(DESTINATION, Offset::new(1_000_000));
     assert_blocked(running.plan(Side::Source), "that the source lacks");
