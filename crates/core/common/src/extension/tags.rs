@@ -167,6 +167,8 @@ tags! {
     HUNG_DISK_TAG: () = 20_300 in describe_quorum_response::ReplicaState;
     /// Empty. Marks an observer that keeps asking to become a voter, and has to wait for another voter.
     WAITING_VOTER_TAG: () = 20_301 in describe_quorum_response::ReplicaState;
+    /// Empty. From a node that nobody has made a controller: it joins only a quorum of fewer than three (ADR 0045).
+    IF_NEEDED_TAG: () = 20_300 in AddRaftVoterRequest;
     /// Empty. A request for the metadata log then returns the state of the controller's own log, and no records
     /// (ADR 0041).
     WANTS_MEMBER_STATUS_TAG: () = 20_301 in FetchRequest;

@@ -67,7 +67,12 @@ impl Raft {
             }
 
             let voter = voters::entry(*spare, endpoints);
-            let change = VoterChange::Add { voter, timeout_ms: ADD_TIMEOUT_MS, ack_when_committed: true };
+            let change = VoterChange::Add {
+                voter,
+                timeout_ms: ADD_TIMEOUT_MS,
+                ack_when_committed: true,
+                is_only_if_needed: false,
+            };
             return Some(VoterReplacement { dead: dead.id, spare: Some(spare.id), change });
         }
 

@@ -13,6 +13,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_common::health::SAFE_REPLICAS;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::ApiVersionsResponse;
@@ -99,7 +100,12 @@ impl Raft {
 
         let mut voters = record.voters.clone();
         match change {
-            VoterChange::Add { voter, timeout_ms, ack_when_committed } => {
+            VoterChange::Add { voter, timeout_ms, ack_when_committed, is_only_if_needed } => {
+                // Several nodes can see the same vacancy at once, so only the leader can tell.
+                if is_only_if_needed && voters.len() >= SAFE_REPLICAS {
+                    return Err(VoterChangeError::new(ErrorCode::InvalidRequest, "The quorum has enough voters."));
+                }
+
                 let is_auto_join = !ack_when_committed;
                 if is_auto_join {
                     self.check_voters_respond(now)?;

@@ -78,7 +78,8 @@ impl Raft {
 
         let voters = self.voters.current();
         let previous = voters.iter().find(|voter| voter.key.id == me.id);
-        if previous.is_none() && self.setup.auto_join == AutoJoin::WhileNeeded && !self.is_needed_as_voter() {
+        let is_only_if_needed = self.setup.auto_join == AutoJoin::WhileNeeded;
+        if previous.is_none() && is_only_if_needed && !self.is_needed_as_voter() {
             let is_complete = voters.len() >= SAFE_REPLICAS;
             return RequestState::Due(now.mono.plus_ms(if is_complete { SPARE_RETRY_MS } else { RETRY_MS }));
         }
@@ -86,7 +87,8 @@ impl Raft {
         RequestState::Sent(match previous {
             Some(previous) => self.calls.send(&to, messages::build_remove_voter_request(cluster_id, previous.key)),
             None => {
-                self.calls.send(&to, messages::build_add_voter_request(cluster_id, own, self.setup.timeouts.request_ms))
+                let timeout_ms = self.setup.timeouts.request_ms;
+                self.calls.send(&to, messages::build_add_voter_request(cluster_id, own, timeout_ms, is_only_if_needed))
             }
         })
     }

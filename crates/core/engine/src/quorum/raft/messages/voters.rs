@@ -3,6 +3,7 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_common::extension::tags::IF_NEEDED_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::voters_record::{self, Voter};
 use ottla_protocol::messages::{
@@ -23,6 +24,8 @@ pub enum VoterChange {
         timeout_ms: i64,
         /// Whether the outcome is reported on commit rather than on append (KIP-1186).
         ack_when_committed: bool,
+        /// Whether a quorum that has three voters rejects it.
+        is_only_if_needed: bool,
     },
     /// Removes a voter, which may continue as an observer.
     Remove(ReplicaKey),
@@ -45,6 +48,7 @@ pub(in crate::quorum::raft) fn build_add_voter_request(
     cluster_id: &str,
     voter: Voter,
     timeout_ms: i64,
+    is_only_if_needed: bool,
 ) -> AddRaftVoterRequest {
     let listener = |endpoint: voters_record::Endpoint| add_raft_voter_request::Listener {
         name: endpoint.name,
@@ -52,7 +56,7 @@ pub(in crate::quorum::raft) fn build_add_voter_request(
         port: endpoint.port,
         ..Default::default()
     };
-    AddRaftVoterRequest {
+    let mut request = AddRaftVoterRequest {
         cluster_id: Some(cluster_id.to_string()),
         timeout_ms: i32::try_from(timeout_ms).unwrap_or(i32::MAX),
         voter_id: voter.voter_id,
@@ -60,7 +64,12 @@ pub(in crate::quorum::raft) fn build_add_voter_request(
         listeners: voter.endpoints.into_iter().map(listener).collect::<Vec<_>>(),
         ack_when_committed: false,
         ..Default::default()
+    };
+
+    if is_only_if_needed {
+        IF_NEEDED_TAG.mark(&mut request.unknown_tagged_fields);
     }
+    request
 }
 
 pub(in crate::quorum::raft) fn build_remove_voter_request(
@@ -116,6 +125,7 @@ fn parse_voter_change(body: &RequestBody) -> Option<VoterChange> {
             },
             timeout_ms: request.timeout_ms.into(),
             ack_when_committed: request.ack_when_committed,
+            is_only_if_needed: IF_NEEDED_TAG.is_in(&request.unknown_tagged_fields),
         },
         RequestBody::RemoveRaftVoter(request) => {
             VoterChange::Remove(ReplicaKey { id: NodeId::new(request.voter_id), directory: request.voter_directory_id })

@@ -10,7 +10,7 @@ use super::cluster::{Cluster, log_dir_of};
 use crate::interface::effect::Effects;
 use crate::primitives::time::Now;
 use crate::quorum::raft::peers::ReplicaKey;
-use crate::quorum::raft::{VoterChange, voters};
+use crate::quorum::raft::{VoterChange, messages, voters};
 
 /// Returns a quorum of `size` voters. Node 1 bootstraps the quorum, and the other nodes join through auto-join.
 pub(super) fn dynamic_quorum(seed: u64, size: i32) -> Cluster {
@@ -81,9 +81,23 @@ fn operator_cannot_add_a_voter_at_the_address_of_another() {
 
     let endpoint = Endpoint { name: "CONTROLLER".into(), host: "3".into(), port: 1, ..Default::default() };
     let voter = voters::entry(replica(4), Vec::from([endpoint]));
-    let number = cluster.change_voters(1, VoterChange::Add { voter, timeout_ms: 1000, ack_when_committed: true });
+    let change = VoterChange::Add { voter, timeout_ms: 1000, ack_when_committed: true, is_only_if_needed: false };
+    let number = cluster.change_voters(1, change);
     cluster.run_until(2000, |cluster| cluster.changes.contains_key(&number));
     assert_eq!(cluster.changes[&number], ErrorCode::DuplicateVoter.code());
+}
+
+#[test]
+fn a_spare_that_has_seen_a_vacancy_is_rejected_once_another_has_filled_it() {
+    for (size, is_rejected) in [(2, false), (3, true)] {
+        let mut cluster = dynamic_quorum(0, size);
+        let endpoint = Endpoint { name: "CONTROLLER".into(), host: "4".into(), port: 1, ..Default::default() };
+        let request = messages::build_add_voter_request("", voters::entry(replica(4), [endpoint].into()), 1000, true);
+
+        let number = cluster.change_voters(1, VoterChange::from_request(&request.into()).unwrap());
+        cluster.advance(10_000);
+        assert_eq!(cluster.changes.get(&number) == Some(&ErrorCode::InvalidRequest.code()), is_rejected);
+    }
 }
 
 #[test]
