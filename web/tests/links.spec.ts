@@ -163,7 +163,7 @@ test("tampered, truncated and oversized links are rejected with a message", asyn
   }
   const unset = { type: "set", target: "topic:orders", key: "retention.ms", value: null } as const;
   await open(page, `explore/sandbox?t=0&vs=nothing${fragment({ commands: [{ at_us: 0, cmd: unset }] })}`);
-  await expect(page.getByRole("status")).toHaveText("The run to compare with does not exist.");
+  await expect(page.getByRole("status").first()).toHaveText("The run to compare with does not exist.");
 });
 
 test("an invalid run file is rejected and the current run continues", async ({ page }) => {

@@ -161,7 +161,7 @@ test("the pipeline preset rejects an incompatible schema, and recovers from a po
   await advance(page, 3);
   const select = (id: string) => page.locator(`.stage [data-id="${id}"]`).first().press("Enter");
   await select("prod:orders-db");
-  await expect(section(page, "Selection").getByRole("link", { name: "examples/pipeline" })).toBeVisible();
+  await expect(section(page, "Selection").getByRole("link", { name: "Kafka Connect" })).toBeVisible();
   await click(page, "Send a poison pill");
   await advance(page, 6);
   await expect(narration(page)).toContainText("poison pill");
