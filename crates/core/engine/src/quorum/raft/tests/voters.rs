@@ -91,6 +91,10 @@ fn operator_cannot_add_a_voter_at_the_address_of_another() {
 fn a_spare_that_has_seen_a_vacancy_is_rejected_once_another_has_filled_it() {
     for (size, is_rejected) in [(2, false), (3, true)] {
         let mut cluster = dynamic_quorum(0, size);
+        // The node is down, so that it sends no request of its own.
+        cluster.add(4, 4);
+        cluster.kill(4, true);
+
         let endpoint = Endpoint { name: "CONTROLLER".into(), host: "4".into(), port: 1, ..Default::default() };
         let request = messages::build_add_voter_request("", voters::entry(replica(4), [endpoint].into()), 1000, true);
 
