@@ -7,7 +7,7 @@ use std::io::IoSlice;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use ottla_common::log::{LogWrite, PendingBatch};
+use ottla_storage_api::log::{LogWrite, PendingBatch};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::batches;
 use ottla_storage::{Disk, FileMode, JournalConfig, MemDisk};

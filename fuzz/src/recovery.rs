@@ -11,12 +11,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use ottla_common::log::{
-    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification,
-};
-use ottla_protocol::ids::{
-    LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
-};
+use ottla_storage_api::log::{CleanupPolicy, LogConfig, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification};
+use ottla_protocol::ids::{LogId, LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_protocol::records::{
     BatchBuilder, BatchError, BatchView, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult, batches,
     end_txn_batch,

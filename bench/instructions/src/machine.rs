@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_common::log::DiskJob;
+use ottla_storage_api::log::DiskJob;
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::Response;
 use ottla_engine::event::NoopObserver;

@@ -5,7 +5,7 @@ use std::ops::Deref;
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
-use ottla_common::extension::report::{ClientsRequest, EventsRequest};
+use ottla_extension::report::{ClientsRequest, EventsRequest};
 use ottla_health::own::{SAMPLE_PREFIX, client_purpose};
 use ottla_health::{Kind, Problem, Severity, Subject, attribute_to_hold, group_by_cause, rules};
 pub use ottla_timeline::{Category, Id, Incident, Level, Query as EventQuery, Timeline, TimelineEvent};

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, Result};
-use ottla_common::config::broker;
-pub use ottla_common::extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
-use ottla_common::extension::report::BackupStatusRequest;
+use ottla_config::broker;
+pub use ottla_extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
+use ottla_extension::report::BackupStatusRequest;
 
 use crate::diagnostics;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, NodeId};
-use ottla_common::config::broker;
+use ottla_config::broker;
 
 use crate::Listing;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
-pub use ottla_common::extension::status::BrokerCondition;
+pub use ottla_extension::status::BrokerCondition;
 use ottla_health::snapshot;
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode};
-use ottla_common::config::topic;
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic;
+use ottla_config::topic::hold::HOLD_GROUPS;
 
 use crate::DETAIL_TIMEOUT;
 use crate::failure::{Failure, Rejection};

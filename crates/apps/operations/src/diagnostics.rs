@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
-pub use ottla_common::extension::access::DeniedAction;
-pub use ottla_common::extension::rebalance::{PollTimeout, Rebalance};
-use ottla_common::extension::remote::TieredSize;
-use ottla_common::extension::report::{DenialsRequest, RebalancesRequest, Report, TieredSizesRequest};
+pub use ottla_extension::access::DeniedAction;
+pub use ottla_extension::rebalance::{PollTimeout, Rebalance};
+use ottla_extension::remote::TieredSize;
+use ottla_extension::report::{DenialsRequest, RebalancesRequest, Report, TieredSizesRequest};
 
 use crate::{DETAIL_TIMEOUT, Listing};
 

@@ -3,7 +3,7 @@
 use futures_util::future::{join, join_all, join4};
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
-use ottla_common::extension::problem::NodeProblem;
+use ottla_extension::problem::NodeProblem;
 use ottla_health::snapshot::{Broker, Healing, Liveness, OutpacedMove, Quorum, Snapshot};
 use ottla_health::{Kind, Outage, Problem, rules};
 

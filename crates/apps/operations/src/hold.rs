@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
-use ottla_common::config::topic::hold::Hold;
-use ottla_common::extension::share::PROGRESS_GROUP_SUFFIX;
+use ottla_config::topic::hold::Hold;
+use ottla_extension::share::PROGRESS_GROUP_SUFFIX;
 
 use crate::groups::{self, Offsets};
 use crate::suggestion::with_suggestion;

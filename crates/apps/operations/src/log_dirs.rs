@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ottla_client::admin::{ConfigResource, LogDir};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};

@@ -3,7 +3,7 @@
 use futures_util::future::try_join;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, NodeId};
-use ottla_common::balancer::MAINTENANCE_BROKERS;
+use ottla_config::balancer::MAINTENANCE_BROKERS;
 use ottla_planner::{PartitionState, QuorumAfterStop, Stop};
 use ottla_text::shell::Command;
 use schemars::JsonSchema;

@@ -8,7 +8,7 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, NodeId};
-use ottla_common::balancer::DECOMMISSIONING_BROKERS;
+use ottla_config::balancer::DECOMMISSIONING_BROKERS;
 use ottla_planner::RemovalRisk;
 use ottla_protocol::ids::Uuid;
 

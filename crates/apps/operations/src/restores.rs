@@ -2,7 +2,7 @@
 
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Result};
-use ottla_common::config::topic::restore::RESTORE_ID;
+use ottla_config::topic::restore::RESTORE_ID;
 
 /// Explains why a topic that has a [`restore_id`] exists but is not listed.
 pub const HIDDEN_TOPIC_HINT: &str =

@@ -7,11 +7,11 @@ use std::time::Duration;
 use futures_util::future::join4;
 use ottla_client::admin::{ConfigEntry, ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, Offset, Result, Timestamp};
-use ottla_common::config::topic;
-use ottla_common::config::topic::hold::HOLD_GROUPS;
-use ottla_common::config::topic::restore::MIRROR_ACCESS;
-use ottla_common::extension::mirror::Access;
-use ottla_common::log::{Forecast, WaitsFor};
+use ottla_config::topic;
+use ottla_config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::restore::MIRROR_ACCESS;
+use ottla_extension::forecast::{Forecast, WaitsFor};
+use ottla_extension::mirror::Access;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -284,7 +284,7 @@ fn duration(ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ottla_common::log::{Deletion, TimeLimit};
+    use ottla_extension::forecast::{Deletion, TimeLimit};
 
     use super::*;
 

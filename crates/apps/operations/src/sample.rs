@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use ottla_client::admin::NewTopic;
 use ottla_client::{ConsumerBuilder, ProducerBuilder, Record, Result};
-use ottla_common::config::topic;
-use ottla_common::random::split_mix;
+use ottla_config::topic;
+use ottla_random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::time::MissedTickBehavior;

@@ -8,8 +8,8 @@ use std::time::Instant;
 use futures_util::future::{join, join_all};
 use ottla_client::admin::OffsetSpec;
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
-use ottla_common::extension::report::TrafficRequest;
-pub use ottla_common::extension::traffic::ThroughputSample;
+use ottla_extension::report::TrafficRequest;
+pub use ottla_extension::traffic::ThroughputSample;
 
 use crate::topics::is_reserved;
 use crate::{DETAIL_TIMEOUT, Listing, diagnostics, topics};

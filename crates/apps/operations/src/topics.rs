@@ -9,8 +9,8 @@ use ottla_client::admin::{
     Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
-use ottla_common::config::topic;
-use ottla_common::health::Replication;
+use ottla_config::replication::Replication;
+use ottla_config::topic;
 use ottla_health::{Availability, Outage, Problem, Subject, rules};
 use schemars::JsonSchema;
 use serde::Serialize;

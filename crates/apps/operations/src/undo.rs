@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_client::{Admin, ErrorCode, Result};
-use ottla_common::extension::hidden::is_restore_of;
+use ottla_extension::hidden::is_restore_of;
 use ottla_protocol::ids::TopicId;
 
 use crate::backup::{DeletedTopic, backup_status};

@@ -2,7 +2,7 @@
 
 use ottla_client::admin::{ConfigResource, ControllerListener, Quorum, QuorumReplica};
 use ottla_client::{Admin, NodeId};
-use ottla_common::balancer::{MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
+use ottla_config::balancer::{MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use ottla_protocol::ids::Uuid;
 
 use crate::failure::{Error, Failure, Rejection};

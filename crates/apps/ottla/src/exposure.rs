@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use ottla_access::SecurityProtocol;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_server::config::{NodeConfig, host_with_port};
 use ottla_server::{Addresses, BoundListener};
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{anyhow, bail, ensure};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, SoleVoter, Sources, resolve, with_saved_overrides};
 use ottla_server::join::{Cluster, LogDirOwner, find_cluster, log_dir_owner, try_find_cluster};
 use ottla_server::peers::Connectors;

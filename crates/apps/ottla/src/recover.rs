@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::anyhow;
 use clap::Args;
 use ottla_cli::format_time;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::quorum_recovery::Plan;
 use ottla_operations::access::access_review;
 use ottla_operations::text::{abbreviate, plural};

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::anyhow;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_server::config::{
     Listener, NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
 };

@@ -8,7 +8,6 @@ use std::time::Duration;
 use anyhow::anyhow;
 use clap::Args;
 use ottla_cli::format_time;
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_operations::shell::Command;
 use ottla_operations::time::describe_time;
 use ottla_operations::units::format_bytes;
@@ -16,6 +15,7 @@ use ottla_protocol::ids::Timestamp;
 use ottla_restore::{At, Backup, Listing, RestoreError, SelectError};
 use ottla_server::config::{NodeConfig, Origin, REMOTE_STORAGE_URL};
 use ottla_server::restore::list_backups;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use crate::{platform, settings};
 

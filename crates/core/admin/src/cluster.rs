@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
-use ottla_common::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
+use ottla_extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::requests::{self, flatten, nest};
 use ottla_client_core::{IsolationLevel, TopicPartition};
-use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS, Position};
-use ottla_common::log::Forecast;
+use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, Position};
 use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ottla_client_core::Target;
-use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
+use ottla_extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId};
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;

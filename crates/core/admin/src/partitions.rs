@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{flatten, nest};
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};

@@ -1,7 +1,7 @@
 //! Ottla's extension for reports that no Kafka API offers (ADR 0038).
 
 use ottla_client_core::Target;
-use ottla_common::extension::report::Report;
+use ottla_extension::report::Report;
 use ottla_protocol::ids::NodeId;
 
 use crate::admin::Admin;

@@ -5,13 +5,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::MetadataResponse;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
+use ottla_protocol::topic_name;
 
 use crate::config::Address;
 use crate::topic::TopicPartition;

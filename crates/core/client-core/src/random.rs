@@ -38,6 +38,6 @@ impl Random {
     }
 
     fn next(&mut self) -> u64 {
-        ottla_common::random::split_mix(&mut self.0)
+        ottla_random::split_mix(&mut self.0)
     }
 }

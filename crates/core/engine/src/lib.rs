@@ -34,7 +34,7 @@
 //! - `metadata` is the metadata image, with the configs and features that follow from it.
 //! - `interface` is what the engine exchanges with its driver: inputs, effects, requests to other nodes, and events.
 //!   It also has the requests to the controller.
-//! - `config` validates the properties that `ottla-common` defines, and resolves them into typed settings.
+//! - `config` validates the properties that `ottla-config` defines, and resolves them into typed settings.
 //! - `primitives` has small types and algorithms without Kafka state.
 #![no_std]
 #![forbid(unsafe_code)]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::problem::Awaited;
+use ottla_extension::problem::Awaited;
 use ottla_protocol::ids::NodeId;
 
 /// A part of the system that one problem can disrupt, and whose disruption can explain another problem.

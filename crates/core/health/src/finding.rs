@@ -1,6 +1,6 @@
 //! What each kind of problem must define.
 
-use ottla_common::extension::problem::Awaited;
+use ottla_extension::problem::Awaited;
 
 use crate::component::Component;
 use crate::impact::Impact;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
+use ottla_protocol::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::subject::name_partitions;
 

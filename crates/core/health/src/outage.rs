@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ottla_common::extension::problem::NodeProblem;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 
 use crate::snapshot::{Liveness, Quorum, Snapshot};

@@ -2,8 +2,8 @@
 //!
 //! Any client can choose such a name, so nothing about access may depend on it.
 
-use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
-use ottla_common::extension::share::PROGRESS_GROUP_SUFFIX;
+use ottla_extension::clients::CONSOLE_CLIENT_ID;
+use ottla_extension::share::PROGRESS_GROUP_SUFFIX;
 
 /// Starts the name of everything that the console's sample traffic creates.
 pub const SAMPLE_PREFIX: &str = "ottla-sample-";

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::status::{BrokerCondition, BrokerStatus};
-use ottla_common::extension::volume::VolumeUsage;
-use ottla_common::health::Replication;
+use ottla_config::replication::Replication;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::status::{BrokerCondition, BrokerStatus};
+use ottla_extension::volume::VolumeUsage;
 use ottla_protocol::ids::NodeId;
 
 /// The facts about a cluster. What is unknown is left empty, and causes no problem.

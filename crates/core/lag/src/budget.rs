@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::Forecast;
+use ottla_extension::forecast::Forecast;
 
 use crate::group::GroupLag;
 

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupType, MemberDescription, TopicPartition};
-use ottla_common::activity::Fetching;
+use ottla_extension::activity::Fetching;
 use ottla_protocol::ids::NodeId;
 
 use crate::group::{Group, Offsets};

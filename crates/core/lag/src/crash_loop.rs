@@ -5,7 +5,7 @@
 //! job that reads to the end, no record waits that long.
 
 use ottla_client_core::MemberDescription;
-use ottla_common::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_extension::activity::{Fetching, STALL_THRESHOLD_MS};
 
 use crate::cluster::Cluster;
 use crate::group::Group;

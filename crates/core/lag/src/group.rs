@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_client_core::requests::{CommittedOffsets, ShareOffsets};
 use ottla_client_core::{GroupType, MemberDescription, TopicPartition};
-use ottla_common::extension::rebalance::Restarts;
+use ottla_extension::rebalance::Restarts;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use crate::partition::PartitionLag;

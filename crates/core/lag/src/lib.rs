@@ -41,7 +41,7 @@ pub use commits::{Advance, Trend};
 pub use group::{Group, GroupLag, Offsets};
 pub use measurement::{Measurement, redact};
 pub use ottla_client_core::Now;
-pub use ottla_common::extension::share::{DeliveredRecord, Delivery, Holder};
+pub use ottla_extension::share::{DeliveredRecord, Delivery, Holder};
 pub use partition::{BlockingTransaction, LogBounds, OPEN_TRANSACTION_STATES, PartitionLag, TransactionStatus};
 pub use query::{Call, Reply};
 pub use share::ShareLag;

@@ -3,8 +3,8 @@
 use alloc::sync::Arc;
 
 use ottla_client_core::{MemberDescription, TopicPartition};
-use ottla_common::extension::problem::StuckProblem;
-use ottla_common::log::{Forecast, WaitsFor};
+use ottla_extension::forecast::{Forecast, WaitsFor};
+use ottla_extension::problem::StuckProblem;
 use ottla_protocol::ids::{Offset, PartitionName, ProducerId, Timestamp, TopicId};
 
 use crate::commits::{Advance, Trend};

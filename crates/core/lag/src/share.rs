@@ -2,7 +2,7 @@
 
 use alloc::sync::Arc;
 
-pub(crate) use ottla_common::extension::share::Delivery;
+pub(crate) use ottla_extension::share::Delivery;
 
 /// The state of a share group on one partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

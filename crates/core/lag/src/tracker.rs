@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_extension::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::TopicId;
 
 use crate::commits::{Commits, Trend};

@@ -27,7 +27,7 @@
 //!
 //! In a share group, the start offset takes the place of the committed offset. [`diagnose_share`] refines this list.
 
-use ottla_common::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_extension::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::Offset;
 
 use crate::share::Delivery;

@@ -1,6 +1,6 @@
 //! Turns the batches of a Fetch response into an append.
 
-use ottla_common::extension::hidden::Chunk;
+use ottla_extension::hidden::Chunk;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{
     BatchError, BatchHeader, EndTxn, TransactionResult, batches, marker_at, padding, push_foreign_batch,

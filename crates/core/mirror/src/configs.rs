@@ -1,9 +1,9 @@
 //! Decides which configs the copy of a topic gets.
 
 use ottla_admin::{ConfigChanges, NewTopic};
-use ottla_common::config::topic::restore::RESTORE_ID;
-use ottla_common::config::{Owner, Scope};
-use ottla_common::extension::mirror::MirrorId;
+use ottla_config::topic::restore::RESTORE_ID;
+use ottla_config::{Owner, Scope};
+use ottla_extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
 
 use crate::client::Client;

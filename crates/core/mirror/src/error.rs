@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ottla_common::extension::mirror::MirrorId;
+use ottla_extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
 use ottla_text::shell::Command;
 

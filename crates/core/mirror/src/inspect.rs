@@ -1,6 +1,6 @@
 //! `ottla mirror status`: reads the mirrors of a cluster, without disturbing their processes.
 
-use ottla_common::extension::mirror::MirrorId;
+use ottla_extension::mirror::MirrorId;
 
 use crate::client::Client;
 use crate::environment::Environment;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_common::config::topic::restore::{ANY_TOPIC, MIRROR_SOURCE_TOPICS};
+use ottla_config::topic::restore::{ANY_TOPIC, MIRROR_SOURCE_TOPICS};
 
 use crate::client::only;
 use crate::error::Result;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_common::extension::mirror::MAX_SILENCE_MS;
+use ottla_extension::mirror::MAX_SILENCE_MS;
 
 use crate::client::Client;
 use crate::configs::Defaults;

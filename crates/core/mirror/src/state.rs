@@ -8,7 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::mirror::Access;
+use ottla_extension::mirror::Access;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_text::shell::Command;
 use serde::{Deserialize, Serialize};

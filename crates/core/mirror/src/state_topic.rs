@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
-use ottla_common::extension::hidden::Chunk;
-use ottla_common::extension::mirror::MirrorId;
-use ottla_common::versioned::{self, Unreadable, Versioned};
+use ottla_config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
+use ottla_extension::hidden::Chunk;
+use ottla_extension::mirror::MirrorId;
+use ottla_extension::versioned::{self, Unreadable, Versioned};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchBuilder, Compression, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use ottla_common::extension::mirror::{Access, MAX_SILENCE_MS, MirrorReport};
+use ottla_extension::mirror::{Access, MAX_SILENCE_MS, MirrorReport};
 use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_text::abbreviate;
 use serde::Serialize;

@@ -4,9 +4,9 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::balancer::is_excluded;
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::status::BrokerCondition;
+use ottla_config::balancer::is_excluded;
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::status::BrokerCondition;
 
 use crate::goals::{Goals, Spread};
 use crate::layout::{Layout, Mobility};

@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::status::BrokerStatus;
+use ottla_extension::status::BrokerStatus;
 
 use crate::partition::PartitionState;
 

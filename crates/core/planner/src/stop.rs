@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::balancer::BalancerStatus;
+use ottla_extension::balancer::BalancerStatus;
 
 use crate::partition::PartitionState;
 
@@ -135,7 +135,7 @@ impl<'a> Stop<'a> {
 mod tests {
     use alloc::vec;
 
-    use ottla_common::extension::status::BrokerCondition;
+    use ottla_extension::status::BrokerCondition;
 
     use super::*;
 

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::status::{BrokerCondition, BrokerStatus};
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::status::{BrokerCondition, BrokerStatus};
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 

@@ -13,7 +13,7 @@
 //! - `metadata`, `group`, `transaction` and `share_state` are the records of the internal topics.
 //! - `consumer` has the subscriptions and assignments of classic groups, and `fetch` the special values of Fetch and
 //!   ListOffsets.
-//! - `properties` parses `server.properties`.
+//! - `properties` parses `server.properties`, and `topic_name` has the rules for names.
 #![warn(missing_docs)]
 #![warn(clippy::indexing_slicing)]
 #![cfg_attr(test, allow(clippy::indexing_slicing, reason = "a test may panic"))]
@@ -35,6 +35,7 @@ pub mod records;
 mod response_errors;
 pub mod share_state;
 mod throttle;
+pub mod topic_name;
 pub mod transaction;
 pub mod wire;
 

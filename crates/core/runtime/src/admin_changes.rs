@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
-use ottla_common::extension::event::{Id, Part, Record, RecordKey, Requester, Trigger, names};
 use ottla_engine::Mono;
 use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
 use ottla_engine::input::Request;
+use ottla_extension::event::{Id, Part, Record, RecordKey, Requester, Trigger, names};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_usage::shorten;
 use parking_lot::Mutex;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_engine::config::cluster_defaults::{self, Description};
 use ottla_engine::metadata::{METADATA_TOPIC, ResourceType};
 use ottla_engine::peer::Endpoint;

@@ -1,9 +1,9 @@
 //! The requests with which `ottla recover` learns the state of the other nodes (ADR 0041).
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::report::{ProblemsRequest, Report as _};
-use ottla_common::extension::tags::MEMBER_STATUS_TAG;
 use ottla_engine::quorum_recovery::{Peer, PeerState, build_status_request};
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::report::{ProblemsRequest, Report as _};
+use ottla_extension::tags::MEMBER_STATUS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{DescribeClusterResponse, FetchResponse, RequestBody, ResponseBody};
 

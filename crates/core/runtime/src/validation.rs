@@ -12,7 +12,6 @@
 //! Schema ids are validated along with the batch. Validation that needs parsed schemas has its own pool, so it cannot
 //! delay other topics. If a schema is unknown, the registry catches up once and the batch is checked again.
 
-use ottla_common::log::Ticket;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, CheckRules};
 use ottla_engine::input::Request;
@@ -23,6 +22,7 @@ use ottla_protocol::records::{
     ValidationError, ValidationRules, check, check_copies,
 };
 use ottla_registry::validation::validate;
+use ottla_storage_api::log::Ticket;
 
 use crate::registry::Replica;
 

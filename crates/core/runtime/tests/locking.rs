@@ -12,8 +12,8 @@ mod log_queue;
 use std::sync::Arc;
 
 use loom::sync::MutexGuard;
-use ottla_common::log::{DiskJob, LogId};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::DiskJob;
 
 use self::inbox::Inbox;
 use self::log_queue::{LogQueues, Queued};

@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use ottla_common::extension::event::names::*;
-use ottla_common::extension::event::{Id, Level, Record, RecordKey, Trigger};
+use ottla_extension::event::names::*;
+use ottla_extension::event::{Id, Level, Record, RecordKey, Trigger};
 
 use crate::index::{Index, SKEW_MS};
 use crate::planned::{begins_maintenance, ends_maintenance};

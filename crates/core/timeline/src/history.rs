@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_common::extension::event::{Category, Id, OMITTED, Query, Record, RecordKey};
+use ottla_extension::event::{Category, Id, OMITTED, Query, Record, RecordKey};
 
 /// The estimated memory of a record, besides its JSON and its subject's name.
 const ENTRY_BYTES: usize = 160;

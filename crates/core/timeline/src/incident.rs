@@ -6,8 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use ottla_common::extension::event::names::*;
-use ottla_common::extension::event::{Category, Id, Level, Record, Requester};
+use ottla_extension::event::names::*;
+use ottla_extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;

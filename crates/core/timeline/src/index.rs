@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_common::extension::event::{Id, Record};
+use ottla_extension::event::{Id, Record};
 
 /// A cause can have a later time than its effect: clocks differ, and an operation reports its events in any order.
 pub(crate) const SKEW_MS: i64 = 2_000;

@@ -26,7 +26,5 @@ mod timeline;
 
 pub use history::History;
 pub use incident::{EventCause, Incident, TimelineEvent};
-pub use ottla_common::extension::event::{
-    Category, Id, Level, Name, Part, Query, Record, RecordKey, Requester, Trigger,
-};
+pub use ottla_extension::event::{Category, Id, Level, Name, Part, Query, Record, RecordKey, Requester, Trigger};
 pub use timeline::{Gap, Timeline};

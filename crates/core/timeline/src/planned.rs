@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
-use ottla_common::config::broker;
-use ottla_common::extension::access::ACCESS_HOLD;
-use ottla_common::extension::event::{Id, Record, names};
+use ottla_config::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
+use ottla_config::broker;
+use ottla_extension::access::ACCESS_HOLD;
+use ottla_extension::event::{Id, Record, names};
 
 const BACKUP_REQUEST: &str = broker::OTTLA_BACKUP_REQUEST.name;
 const PURGE_REQUEST: &str = broker::OTTLA_BACKUP_PURGE_REQUEST.name;

@@ -1,7 +1,7 @@
 //! Describes events in words. As in the explorer, each sentence also reads correctly after "because".
 
-use ottla_common::extension::event::names::*;
-use ottla_common::extension::event::{Id, Record, Requester, Trigger};
+use ottla_extension::event::names::*;
+use ottla_extension::event::{Id, Record, Requester, Trigger};
 use serde_json::Value;
 
 use crate::planned::{Work, users_of_passwords};

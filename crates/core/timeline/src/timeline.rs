@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_common::extension::event::{Category, DROPPED, Id, OMITTED, Query, Record};
+use ottla_extension::event::{Category, DROPPED, Id, OMITTED, Query, Record};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -31,7 +31,7 @@ pub use activity::{Rejection, is_rejection};
 pub use catalog::Catalog;
 pub use logins::FailedLogins;
 pub use merge::merge;
-use ottla_common::extension::clients as report;
+use ottla_extension::clients as report;
 pub use report::{Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Query, Report, Subscription};
 pub use request::{MAX_NAME_BYTES, Outcome, RequestSummary, TopicKey, shorten};
 pub use tools::is_tool;

@@ -1,6 +1,6 @@
 //! What the tracker keeps of a request until its response is ready.
 
-use ottla_common::extension::tags::INSPECTION_TAG;
+use ottla_extension::tags::INSPECTION_TAG;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::{ApiKey, FindCoordinatorRequest, ProduceRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{BatchHeader, Records, parse_header};

@@ -42,6 +42,7 @@ pub use self::transport::{ConnectionError, ConnectionFailure, Connector, Securit
 
 /// The Kafka protocol, and what Ottla adds to it.
 pub mod protocol {
-    pub use ottla_common::*;
+    pub use ottla_config as config;
+    pub use ottla_extension as extension;
     pub use ottla_protocol::*;
 }

@@ -1,8 +1,8 @@
 //! The errors of a restore.
 
-use ottla_common::log::StorageError;
 use ottla_storage::StartError;
 use ottla_storage::remote::SelectError;
+use ottla_storage_api::log::StorageError;
 
 /// An error that ends a restore. A later attempt continues with what is already downloaded.
 #[derive(Debug, thiserror::Error)]

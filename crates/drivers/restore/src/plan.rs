@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_common::log::LogId;
-use ottla_common::remote::Laggard;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::metadata::{ConfigResource, Topic};
 use ottla_engine::restore::Source;
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_storage::remote::{At, Backup, PartitionPlan, RestorePoint};
+use ottla_storage_api::remote::Laggard;
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::StreamExt as _;
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState, metadata_partition};
 use ottla_engine::metadata::Image;
 use ottla_engine::restore::{SNAPSHOT, ShareGroups, Source};
-use ottla_protocol::ids::{NodeId, PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId, Timestamp};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, batches};
 use ottla_registry::IssuedSchemaIds;
 use ottla_storage::remote::{Backup, PartitionPlan, RestorePoint};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
+use ottla_storage_api::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState, metadata_partition};
 
 use crate::plan::Restore;
 use crate::store::Listing;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, LogOpen, LogWrite, PendingBatch, StorageError};
-use ottla_common::remote::{HistoryId, RemoteSegment};
 use ottla_engine::metadata::{METADATA_TOPIC, Topic, topic_config};
 use ottla_engine::restore::{BROKER_EPOCH, IssuedIds, RestoredPartition, SNAPSHOT, Source, Target};
-use ottla_protocol::ids::{LeaderEpoch, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_storage::LogManager;
 use ottla_storage::remote::{At, OpenTransactions, PartitionPlan, RemoteStorage, RestoredLog, UsedIds};
+use ottla_storage_api::log::{LogOpen, LogWrite, PendingBatch, StorageError};
+use ottla_storage_api::remote::{HistoryId, RemoteSegment};
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};

@@ -1,7 +1,7 @@
 //! Lists, chooses and deletes the backups in a store.
 
-use ottla_common::log::StorageErrorKind;
 use ottla_storage::remote::{At, Backup, RestorePoint, SelectError};
+use ottla_storage_api::log::StorageErrorKind;
 
 use crate::error::{RestoreError, refuse};
 

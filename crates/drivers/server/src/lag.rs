@@ -13,17 +13,16 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use ottla_client::admin::MemberDescription;
-use ottla_common::activity::{Fetching, LAG_CLIENT_ID};
-use ottla_common::extension::problem::{NodeProblem, StuckProblem};
-use ottla_common::log::LogId;
-use ottla_common::memory::{StateKind, Usage};
 use ottla_engine::config::NodeConfig;
+use ottla_extension::activity::{Fetching, LAG_CLIENT_ID};
+use ottla_extension::problem::{NodeProblem, StuckProblem};
 use ottla_lag::{
     Call, Cluster, Collection, Collector, GroupLag, Leader, Measurement, Now, PartitionLag, Progress, Reply,
     ScanPolicy, Topic, Verdict,
 };
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
+use ottla_storage_api::memory::{StateKind, Usage};
 use tokio::sync::watch;
 use tokio::task::block_in_place;
 use tokio::time::MissedTickBehavior;

@@ -11,8 +11,7 @@ mod transaction;
 use std::fmt;
 use std::sync::Arc;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LogId, TopicId};
 
 pub use self::circumstances::{Circumstances, Expiration, FaultWindow, FsyncLoss, MachineFault, Retention};
 pub use self::excuses::Excuses;

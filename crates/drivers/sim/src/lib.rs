@@ -25,6 +25,6 @@ mod tests;
 pub use simulation::{Disaster, Feature, Features, InjectedBug, Mirroring, Plan, Report, Simulation};
 
 /// Returns the coverage marks of the simulated code. They count the hits of all simulations in this process.
-pub fn coverage_marks() -> impl Iterator<Item = &'static ottla_common::coverage::Mark> {
+pub fn coverage_marks() -> impl Iterator<Item = &'static ottla_storage_api::coverage::Mark> {
     ottla_engine::coverage::MARKS.iter().chain(ottla_storage::coverage::MARKS).copied()
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_config::topic::hold::{HOLD_GROUPS, Hold};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 /// A topic to be created.

@@ -20,7 +20,7 @@ impl Random {
 
     /// Returns the next 64 random bits.
     pub const fn next(&mut self) -> u64 {
-        ottla_common::random::split_mix(&mut self.0)
+        ottla_random::split_mix(&mut self.0)
     }
 
     /// Returns a number in `[0, bound)`, or 0 if `bound` is 0.

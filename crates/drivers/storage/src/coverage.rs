@@ -1,6 +1,6 @@
 //! The rare branches of recovery and repair that a long simulation sweep must reach.
 
-ottla_common::coverage_marks! {
+ottla_storage_api::coverage_marks! {
     BOUNDS_SHOW_MISSING_SEGMENT,
     BOUNDS_SHOW_TRUNCATED_SEGMENT,
     BOUNDS_SHRINK_ON_FULL_DISK,

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, crc32c, parse_header};
+use ottla_storage_api::log::StorageError;
 
 use crate::disk::SECTOR_BYTES;
 use crate::error::{IoResultExt, into_fatal};

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use ottla_common::log::{StorageError, StorageErrorKind};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 /// Adds the failed action, the path and advice for the operator to an I/O error.
 pub(crate) trait IoResultExt<T> {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_common::memory::{MemoryPool, SEGMENT_BYTES, StateKind, Usage};
 use ottla_protocol::ids::PartitionName;
+use ottla_storage_api::memory::{MemoryPool, SEGMENT_BYTES, StateKind, Usage};
 use parking_lot::Mutex;
 
 /// The size at which a segment may roll however many there are.

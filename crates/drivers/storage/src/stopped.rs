@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{EpochCache, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::log::{EpochCache, StorageError};
 
 use crate::damage::{self, BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::error::IoResultExt;

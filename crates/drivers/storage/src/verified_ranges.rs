@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::Verification;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::Verification;
 use parking_lot::{Condvar, Mutex};
 
 /// The most ranges that a node remembers. With reads of 1 MiB, that covers a second at 2 GiB/s.

@@ -11,7 +11,7 @@ use ottla_access::acl::{
 };
 use ottla_client::ErrorCode;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_operations::access::{confirm_access_command, is_access_on_hold};
 use ottla_operations::acls::{command, parse_principal, spelling};
 use ottla_operations::shell::Command;

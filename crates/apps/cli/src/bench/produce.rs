@@ -6,7 +6,7 @@ use clap::Args;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use ottla_client::{Delivery, Producer, Record};
-use ottla_common::random::split_mix;
+use ottla_random::split_mix;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 

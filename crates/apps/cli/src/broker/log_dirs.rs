@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use ottla_client::admin::LogDir;
 use ottla_client::{Admin, TopicPartition};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_operations::changes::{Cordon, DirMoves};
 use ottla_operations::log_dirs::{self, DirMove};
 use ottla_operations::plan::Approved;

@@ -6,7 +6,7 @@ mod values;
 use clap::{Args, Subcommand};
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, ErrorCode, NodeId};
-use ottla_common::config::Cost;
+use ottla_config::Cost;
 use ottla_operations::configs::{find_entry, read_entries, scope};
 use serde::Serialize;
 

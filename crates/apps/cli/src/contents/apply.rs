@@ -8,7 +8,7 @@ use ottla_access::Principal;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramMechanism;
 use ottla_client::Producer;
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_operations::access::{AdminFiles, Caller};
 use ottla_operations::contents::{Contents, Difference, Passwords, Plan, Scope, Scopes};
 use ottla_operations::hold;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use ottla_client::transport::Connector;
 use ottla_client::{Address, Admin, AdminBuilder, ConnectionError, ConnectionFailure, ErrorCode, Target};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::{DescribeConfigsRequest, MetadataRequest, MetadataResponse};
 use serde::Serialize;

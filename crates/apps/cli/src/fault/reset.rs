@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, ConfigSource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
-use ottla_common::config::topic;
+use ottla_config::topic;
 use ottla_operations::contents::Contents;
 use ottla_operations::topics::is_reserved;
 use ottla_protocol::ids::TopicId;

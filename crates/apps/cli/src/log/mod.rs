@@ -7,9 +7,9 @@ use std::io;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use ottla_common::log::StorageError;
 use ottla_storage::RealDisk;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
+use ottla_storage_api::log::StorageError;
 
 use crate::confirm::Confirm;
 use crate::context::Context;

@@ -1,7 +1,7 @@
 //! `ottla mirror status`.
 
 use clap::Args;
-use ottla_common::extension::mirror::Access;
+use ottla_extension::mirror::Access;
 use ottla_mirror::{GroupStatus, Phase, Side, Status, TopicStatus};
 use ottla_operations::shell::Command;
 use ottla_operations::text::{abbreviate, plural};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_operations::changes::{PartitionAddition, TopicCreation, TopicDeletion};
 use ottla_operations::hold;
 use ottla_operations::impact::Impact;

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use ottla_access::Principal;
 use ottla_client::{AdminBuilder, ConsumerBuilder, ProducerBuilder};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::NodeConfig;
 use ottla_operations::access::AdminFiles;
 use ottla_operations::connect::Worker;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_common::config::Cost;
+use ottla_config::Cost;
 use ottla_operations::changes::ConfigEdit;
 use ottla_operations::configs::{self, ConfigChange, inherited_value, read_entries, scope};
 use ottla_operations::impact::Impact;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use ottla_access::Principal;
 use ottla_client::Admin;
-use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
+use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_sasl::client::Login;
 use parking_lot::Mutex;
 

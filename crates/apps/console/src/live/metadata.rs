@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_common::health::MinInsyncReplicas;
+use ottla_config::replication::MinInsyncReplicas;
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
 use ottla_engine::metadata::{
     Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic,

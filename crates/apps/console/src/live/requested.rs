@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ottla_common::topic_name;
+use ottla_protocol::topic_name;
 
 const MAX_TOPICS: usize = 100;
 const MAX_TOPICS_PER_REQUEST: usize = 20;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_engine::peer::Endpoint;
+use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_lag::Measurement;
 use ottla_protocol::ids::NodeId;
 use ottla_server::http::NodeView;

@@ -1,9 +1,9 @@
 //! Decodes the records of appended batches.
 
 use bytes::Bytes;
-use ottla_common::log::PendingBatch;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{Record, RecordIter, batches};
+use ottla_storage_api::log::PendingBatch;
 
 const INTACT: &str = "the explorer's disks never corrupt batches";
 

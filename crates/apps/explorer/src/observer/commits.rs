@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ottla_common::log::PendingBatch;
 use ottla_protocol::group::GroupRecord;
+use ottla_storage_api::log::PendingBatch;
 
 use super::batches::records_of;
 use crate::contract::{Detail, Id, Name, State};

@@ -1,8 +1,8 @@
 //! Dispatches appended records by the kind of log.
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, PendingBatch};
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_storage_api::log::PendingBatch;
 
 use super::Observer;
 use super::batches::read_batches;

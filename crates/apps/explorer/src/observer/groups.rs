@@ -1,8 +1,8 @@
 //! Translates group coordinator events. The engine uses the same event and field names for both group protocols.
 
-use ottla_common::extension::event::names;
 use ottla_engine::EventKind;
 use ottla_engine::event::{FieldValue, GroupChange};
+use ottla_extension::event::names;
 
 use super::Observer;
 use crate::contract::{Detail, Group, Id, MemberState, Name};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use ottla_common::log::{LogId, PendingBatch};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::PendingBatch;
 
 use ottla_protocol::records::{ControlType, TransactionResult};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ottla_common::log::PendingBatch;
 use ottla_engine::metadata::Image;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::MetadataRecord;
+use ottla_storage_api::log::PendingBatch;
 
 use super::batches::records_of;
 use super::metadata::is_internal;

@@ -1,6 +1,6 @@
 //! Projects the Kafka metrics that an operator would watch.
 
-use ottla_common::health::Replication;
+use ottla_config::replication::Replication;
 
 use crate::contract::Detail::*;
 use crate::contract::{Event, Id, Level, Metric, Partition, State};

@@ -9,9 +9,9 @@ use ottla_client::access::acl::{Acl, Acls, Action, Authorizer, CLUSTER_NAME, Ope
 use ottla_client::admin::{BrokerDescription, ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, Result};
 use ottla_client_core::Target;
-use ottla_common::config::broker;
-use ottla_common::extension::access::CallerIdentity;
-use ottla_common::extension::report::{CallerRequest, Report as _};
+use ottla_config::broker;
+use ottla_extension::access::CallerIdentity;
+use ottla_extension::report::{CallerRequest, Report as _};
 use ottla_protocol::messages::DescribeClusterRequest;
 use tokio::time::timeout;
 

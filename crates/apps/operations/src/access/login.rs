@@ -7,7 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ottla_client::access::Principal;
 use ottla_client::admin::{BrokerDescription, ConfigEntry};
 use ottla_client::{Address, Admin, Connector};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_sasl::client::Login;
 use ottla_tls::{MappingRules, subject_name};
 use serde_json::Value;

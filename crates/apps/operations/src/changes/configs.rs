@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, TopicDescription};
 use ottla_client::{Admin, Error, Result};
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::hold::HOLD_GROUPS;
 
 use super::topics::require_same_topics;
 use crate::configs::{ConfigChange, read_entries, related_names, scope};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigResource, Election, Results};
 use ottla_client::{Admin, Error, NodeId, Result, TopicPartition};
-use ottla_common::config::broker;
+use ottla_config::broker;
 
 use crate::elections::{self, LeaderChange};
 use crate::failure;

@@ -2,7 +2,7 @@
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, Result};
-use ottla_common::config::{Cost, Owner, Scope, Trigger};
+use ottla_config::{Cost, Owner, Scope, Trigger};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -2,7 +2,7 @@
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
-use ottla_common::config::broker;
+use ottla_config::broker;
 
 use crate::failure::{Failure, Rejection};
 use crate::suggestion::with_suggestion;

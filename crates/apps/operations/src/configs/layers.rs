@@ -1,8 +1,8 @@
 //! Which value of a config is in effect, before and after one of its sources changes (KIP-226).
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
-use ottla_common::config::prefix::{is_security_property, unprefixed};
-use ottla_common::config::{ConfigKey, Scope, Synonym, Unit, topic};
+use ottla_config::prefix::{is_security_property, unprefixed};
+use ottla_config::{ConfigKey, Scope, Synonym, Unit, topic};
 
 /// The sources of a value, highest precedence first.
 const PRECEDENCE: [ConfigSource; 7] = [

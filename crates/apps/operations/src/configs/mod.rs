@@ -6,7 +6,7 @@ mod layers;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, Result};
-use ottla_common::config::{Owner, topic};
+use ottla_config::{Owner, topic};
 
 pub use self::change::ConfigChange;
 pub(crate) use self::change::parse_limit;

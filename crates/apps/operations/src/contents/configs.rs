@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_common::config::{Owner, Scope, cost, topic};
+use ottla_config::{Owner, Scope, cost, topic};
 
 use super::error::{Error, Result};
 use super::file::{ClusterFile, Configs};

@@ -3,9 +3,9 @@
 use ottla_client::access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Target};
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::config::{Owner, broker};
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::replication::SAFE_REPLICAS;
+use ottla_config::{Owner, broker};
 use ottla_protocol::messages::ListConfigResourcesRequest;
 use ottla_text::escape::printable_json;
 

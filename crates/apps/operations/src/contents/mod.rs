@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ottla_client::{Admin, Builder, ProducerConfig};
-use ottla_common::config::topic;
+use ottla_config::topic;
 use ottla_protocol::ids::TopicId;
 
 pub use self::access::Passwords;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, NodeId};
-use ottla_common::config::{Owner, Scope, Status, UpdateMode, broker, topic};
+use ottla_config::{Owner, Scope, Status, UpdateMode, broker, topic};
 
 use super::error::Result;
 use crate::configs::{inherited_value, related_names};

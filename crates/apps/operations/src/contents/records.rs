@@ -7,7 +7,7 @@ use ottla_client::admin::{ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{
     Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
 };
-use ottla_common::config::topic;
+use ottla_config::topic;
 use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use ottla_text::shell::Command;
 use serde_json::value::RawValue;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_client::admin::{ConfigResource, ConfigSource, GroupType};
 use ottla_client::{Admin, ConsumerRecord, TopicPartition};
-use ottla_common::config::group;
+use ottla_config::group;
 
 use super::headers::{Consumer, ErrorContext, text};
 use super::letter::{DeadLetter, Writer};

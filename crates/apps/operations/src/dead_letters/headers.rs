@@ -6,7 +6,7 @@
 use std::fmt;
 
 use ottla_client::{Header, TopicPartition};
-use ottla_common::topic_name;
+use ottla_protocol::topic_name;
 
 /// How much of a key, a value or a message is shown.
 const TEXT_BYTES_MAX: usize = 200;

@@ -18,7 +18,7 @@ mod redrive;
 mod resolve;
 mod summary;
 
-pub use ottla_common::extension::share::progress_group;
+pub use ottla_extension::share::progress_group;
 
 pub use self::headers::Source;
 pub use self::letter::{DeadLetter, Status};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{GroupType, TopicDescription};
 use ottla_client::{Admin, ErrorCode, IsolationLevel};
-use ottla_common::extension::share::progress_group;
+use ottla_extension::share::progress_group;
 use ottla_protocol::ids::TopicId;
 
 use super::group::{Group, Ownership};

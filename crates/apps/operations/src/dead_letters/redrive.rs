@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
-use ottla_common::config::broker;
-use ottla_common::config::topic::hold::HOLD_GROUPS;
-use ottla_common::extension::share::progress_group;
+use ottla_config::broker;
+use ottla_config::topic::hold::HOLD_GROUPS;
+use ottla_extension::share::progress_group;
 
 use super::letter::{DeadLetter, Writer};
 use super::read::{DeadLetters, describe_topic, progress_error, read_progress};

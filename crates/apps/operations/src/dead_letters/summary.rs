@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::Admin;
 use ottla_client::admin::ConfigResource;
-use ottla_common::config::topic;
+use ottla_config::topic;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, TopicPartition};
-use ottla_common::config::{Cost, cost};
+use ottla_config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -1,6 +1,6 @@
 //! The restore points that a change of configs costs.
 
-use ottla_common::config::cost;
+use ottla_config::cost;
 
 use crate::backup::BackupStatus;
 use crate::configs::{ConfigChange, parse_limit};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
-use ottla_common::config::topic;
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic;
+use ottla_config::topic::hold::HOLD_GROUPS;
 
 use crate::configs::{ConfigChange, parse_limit};
 use crate::now_ms;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_client::{Admin, Offset, TopicPartition};
-use ottla_common::log::BytesBelow;
+use ottla_extension::forecast::BytesBelow;
 
 use crate::seek::Trim;
 use crate::units::format_bytes;

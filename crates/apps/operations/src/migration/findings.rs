@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::path::Path;
 
 use ottla_client::admin::{ConfigEntry, ConfigSource};
-use ottla_common::config::{broker, topic};
+use ottla_config::{broker, topic};
 use ottla_health::{Kind, Subject};
 use serde::Serialize;
 

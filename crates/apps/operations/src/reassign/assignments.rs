@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{Metadata, Reassignment};
 use ottla_client::{Admin, Result, TopicPartition};
-use ottla_common::extension::balancer::BalancerStatus;
+use ottla_extension::balancer::BalancerStatus;
 
 use super::balancer::read_moves;
 use super::plan::Move;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::Reassignment;
 use ottla_client::{Admin, Result, TopicPartition};
-use ottla_common::extension::balancer::BalancerStatus;
+use ottla_extension::balancer::BalancerStatus;
 
 /// Returns the status, or `None` if the active controller runs Apache Kafka.
 ///

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join;
 use ottla_client::admin::{LogDir, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::status::{BrokerCondition, BrokerStatus};
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::status::{BrokerCondition, BrokerStatus};
 use ottla_planner::{
     self as planner, Blocked, Broker, Disk, Goals, Mobility, Obstacle, PartitionState, Placement, Replica,
 };

@@ -16,7 +16,7 @@ pub mod throttle;
 use ottla_client::admin::{Election, Results};
 use ottla_client::{Admin, NodeId, TopicPartition};
 
-pub use ottla_common::extension::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
+pub use ottla_extension::balancer::{BalancerMode, BalancerStatus, VoterReplacement};
 
 pub use self::assignments::Assignments;
 pub use self::balancer::balancer_status;

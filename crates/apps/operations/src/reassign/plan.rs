@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
-use ottla_common::extension::status::BrokerStatus;
+use ottla_extension::status::BrokerStatus;
 use ottla_text::shell::Command;
 use schemars::JsonSchema;
 use serde::Serialize;

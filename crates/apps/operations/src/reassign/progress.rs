@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join;
 use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
-use ottla_common::extension::balancer::BalancerStatus;
+use ottla_extension::balancer::BalancerStatus;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -1,7 +1,7 @@
 //! The controller listener that a node opens without being asked, so that a cluster grows without settings (ADR 0045).
 
 use ottla_access::SecurityProtocol;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, advertised, controller_listener};
 
 use crate::start_args::StartArgs;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, host_with_port};
 use ottla_server::join::Claim;
 use tokio::io::AsyncReadExt as _;

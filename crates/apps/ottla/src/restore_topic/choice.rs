@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use ottla_cli::format_time;
 use ottla_client::Admin;
-use ottla_common::remote::Completeness;
 use ottla_operations::backup::{DeletedTopicState, backup_status};
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::TopicId;
 use ottla_restore::{At, Backup, Deletion, RestoreError, RestorePoint};
+use ottla_storage_api::remote::Completeness;
 
 use super::replace::{name_taken, topic_id};
 

@@ -14,7 +14,7 @@ use ottla_admin::hidden::find_foreign_broker;
 use ottla_cli::{ClientArgs, Clients, parse_setting};
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigResource, only};
-use ottla_common::extension::mirror::MirrorId;
+use ottla_extension::mirror::MirrorId;
 use ottla_operations::restores::restore_id;
 use ottla_operations::shell::Command;
 use ottla_protocol::ids::TopicId;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use ottla_access::SecurityProtocol;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_operations::access::AdminFiles;
 use ottla_server::config::{NodeConfig, Origin, Properties, STANDARD_AUTHORIZER, Sources};
 

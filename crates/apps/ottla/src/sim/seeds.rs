@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, bail};
-use ottla_common::coverage::Mark;
 use ottla_operations::shell::Command;
 use ottla_sim::history::{Exemptions, Tally};
 use ottla_sim::{Disaster, Feature, Features, Mirroring, Plan, Report, Simulation};
+use ottla_storage_api::coverage::Mark;
 
 /// The flags that modify the simulation plan generated from a seed.
 #[derive(Debug, Clone, Copy)]

@@ -2,10 +2,9 @@
 
 use std::io::Write as _;
 
-use ottla_common::extension::hidden::{Chunk, append_request};
-use ottla_common::log::LogId;
+use ottla_extension::hidden::{Chunk, append_request};
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
-use ottla_protocol::ids::{Offset, PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord};

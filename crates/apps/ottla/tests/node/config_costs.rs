@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use ottla_common::config::topic::restore::{MIRROR_ACCESS, MIRROR_SOURCE_TOPICS, RESTORE_ID};
-use ottla_common::config::{ConfigKey, ConfigType, Cost, GROUP, Owner, UpdateMode, Validator, broker, topic};
+use ottla_config::topic::restore::{MIRROR_ACCESS, MIRROR_SOURCE_TOPICS, RESTORE_ID};
+use ottla_config::{ConfigKey, ConfigType, Cost, GROUP, Owner, UpdateMode, Validator, broker, topic};
 use ottla_protocol::messages::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 

@@ -8,9 +8,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::MAINTENANCE_BROKERS;
-use ottla_common::extension::status::BrokerCondition;
-use ottla_common::extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
+use ottla_config::balancer::MAINTENANCE_BROKERS;
+use ottla_extension::status::BrokerCondition;
+use ottla_extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 

@@ -19,9 +19,8 @@ use alloc::format;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, Uuid};
+use ottla_protocol::ids::{BrokerEpoch, LogId, Uuid};
 use ottla_protocol::messages::BrokerRegistrationResponse;
 use ottla_protocol::messages::broker_registration_request::{self, BrokerRegistrationRequest};
 

@@ -22,9 +22,8 @@ use alloc::vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogState, ReadSlice, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId};
+use ottla_protocol::ids::{LogId, NodeId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -38,6 +37,7 @@ use ottla_protocol::messages::{
     ProduceRequest, RequestBody, ResponseBody, broker_registration_request,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogState, ReadSlice, StorageError, StorageErrorKind};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
 use crate::interface::input::{Input, RequestId};

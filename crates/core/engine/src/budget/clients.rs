@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_access::{Owner, Principal};
-use ottla_common::memory::Usage;
+use ottla_storage_api::memory::Usage;
 
 use crate::interface::event::Caller;
 use crate::interface::input::{Origin, Request};

@@ -16,7 +16,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::memory::{MemoryPool, StateKind, Usage};
+use ottla_storage_api::memory::{MemoryPool, StateKind, Usage};
 
 use crate::interface::memory::BudgetReport;
 use crate::metadata::Image;

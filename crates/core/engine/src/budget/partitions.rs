@@ -1,7 +1,7 @@
 //! Estimates the memory that topics take on a node.
 
-use ottla_common::memory::SEGMENT_BYTES;
 use ottla_protocol::ids::NodeId;
+use ottla_storage_api::memory::SEGMENT_BYTES;
 
 use crate::metadata::Image;
 

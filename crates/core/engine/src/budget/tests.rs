@@ -1,5 +1,5 @@
 use ottla_access::Principal;
-use ottla_common::memory::PoolLimits;
+use ottla_storage_api::memory::PoolLimits;
 
 use super::clients::MAX_CLIENTS;
 use super::*;

@@ -8,8 +8,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 use ottla_protocol::messages::RequestBody;
 
 use crate::config::NodeConfig;

@@ -9,9 +9,8 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, ProducerIdAndEpoch};
+use ottla_protocol::ids::{LogId, NodeId, ProducerIdAndEpoch};
 use ottla_protocol::messages::add_partitions_to_txn_request::{AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction};
 use ottla_protocol::messages::add_partitions_to_txn_response::AddPartitionsToTxnResult;
 use ottla_protocol::messages::{AddPartitionsToTxnRequest, RequestBody, ResponseBody};

@@ -1,6 +1,6 @@
 //! The defaults that follow the size of the cluster (ADR 0045).
 
-use ottla_common::health::MinInsyncReplicas;
+use ottla_config::replication::MinInsyncReplicas;
 
 use super::broker;
 use super::layers::{ConfigMap, Layers, Source};

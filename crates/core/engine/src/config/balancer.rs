@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::balancer::BalancerMode;
+use ottla_extension::balancer::BalancerMode;
 use ottla_protocol::ids::{NodeId, Uuid};
 
 use super::Key;

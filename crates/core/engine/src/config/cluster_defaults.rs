@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::AUTO_REPLICATION;
+use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
 use super::auto_replication::{MIN_INSYNC_REPLICAS, enables_auto_replication};

@@ -8,7 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::config::prefix::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
+use ottla_config::prefix::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
 
 use super::broker;
 use super::reader::Reader;

@@ -3,8 +3,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::extension::access::ACCESS_HOLD;
-use ottla_common::extension::loss::LOSSES_ACKNOWLEDGED;
+use ottla_extension::access::ACCESS_HOLD;
+use ottla_extension::loss::LOSSES_ACKNOWLEDGED;
 use ottla_protocol::ids::Timestamp;
 
 use super::broker;

@@ -1,7 +1,7 @@
 //! The node's memory limit, and the limits that derive from it (ADR 0033).
 
-use ottla_common::memory::{MEMORY_MAX_BYTES, PoolLimits, STATE_MAX_BYTES};
 use ottla_protocol::records::MAX_DECOMPRESSED_BYTES;
+use ottla_storage_api::memory::{MEMORY_MAX_BYTES, PoolLimits, STATE_MAX_BYTES};
 
 use super::Key;
 use super::broker;

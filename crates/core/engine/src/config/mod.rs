@@ -1,4 +1,4 @@
-//! Validates and resolves the configs that [`ottla_common::config`] defines.
+//! Validates and resolves the configs that [`ottla_config`] defines.
 //!
 //! The same tables drive `server.properties` parsing, CreateTopics, the config-altering APIs, DescribeConfigs and the
 //! node's typed settings. Values stay unparsed until [`Validate::check`] validates them.
@@ -52,8 +52,8 @@ pub use listener::Listener;
 pub use memory::MemoryConfig;
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
-pub use ottla_common::config::prefix::{is_security_property, prefixed, unprefixed};
-pub use ottla_common::config::{
+pub use ottla_config::prefix::{is_security_property, prefixed, unprefixed};
+pub use ottla_config::{
     CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Key, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator,
     broker, group,
 };

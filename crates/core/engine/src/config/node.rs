@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use ottla_access::SecurityProtocol;
-use ottla_common::config::prefix::{self, is_security_property};
+use ottla_config::prefix::{self, is_security_property};
 use ottla_protocol::ids::NodeId;
 
 use super::classic_group;

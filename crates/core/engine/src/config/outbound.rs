@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_access::SecurityProtocol::{self, Plaintext};
-use ottla_common::config::prefix::{self, MECHANISMS};
+use ottla_config::prefix::{self, MECHANISMS};
 
 use super::Key;
 use super::broker;

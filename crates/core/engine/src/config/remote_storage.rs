@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use ottla_common::remote::BackupRequests;
+use ottla_storage_api::remote::BackupRequests;
 
 use super::broker;
 use super::error::ConfigError;

@@ -7,7 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use core::ops::RangeInclusive;
 
-use ottla_common::config::prefix::{CREATION_RATE, MAX_CONNECTIONS};
+use ottla_config::prefix::{CREATION_RATE, MAX_CONNECTIONS};
 
 use super::broker;
 use super::node::NodeConfig;

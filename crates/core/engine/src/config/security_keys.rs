@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_access::SecurityProtocol;
 use ottla_collections::OrdSet;
-use ottla_common::config::prefix::{
+use ottla_config::prefix::{
     REAUTHENTICATION, is_security_property, prefixed, split_listener, unprefixed, without_mechanism,
 };
 

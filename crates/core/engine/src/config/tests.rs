@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 
 use super::*;
-use ottla_common::log::{FlushScope, LogConfig};
+use ottla_storage_api::log::{FlushScope, LogConfig};
 
 fn properties(pairs: &[(&str, &str)]) -> Properties {
     pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect()

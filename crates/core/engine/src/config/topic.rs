@@ -2,7 +2,7 @@
 
 use alloc::format;
 
-pub use ottla_common::config::topic::*;
+pub use ottla_config::topic::*;
 
 use super::{ConfigKey, Validate as _};
 

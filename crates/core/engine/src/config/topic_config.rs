@@ -5,13 +5,13 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::config::topic::hold::Hold;
-use ottla_common::health::MinInsyncReplicas;
-use ottla_common::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::replication::MinInsyncReplicas;
+use ottla_config::topic::hold::Hold;
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
 };
+use ottla_storage_api::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
 
 use super::layers::{ConfigMap, Layers, Source};
 use super::memory::MemoryConfig;

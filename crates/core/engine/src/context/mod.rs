@@ -8,10 +8,10 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_access::acl::GrantCache;
-use ottla_common::log::Ticket;
-use ottla_common::memory::{StateKind, Usage};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::Ticket;
+use ottla_storage_api::memory::{StateKind, Usage};
 
 use crate::api::authorization::Access;
 use crate::budget::{Budget, Budgets, Growth, OverBudget, Sender};

@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use crate::interface::input::RequestId;
 use crate::interface::peer::FetcherId;

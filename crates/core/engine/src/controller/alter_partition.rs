@@ -19,8 +19,8 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::loss::Loss;
-use ottla_common::extension::tags::LOSS_REPORT_TAG;
+use ottla_extension::loss::Loss;
+use ottla_extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::AlterPartitionRequest;

@@ -8,8 +8,8 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::replication::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use super::Controller;

@@ -2,11 +2,10 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::LossCause;
-use ottla_common::extension::tags::MIN_REMAINING_ISR_TAG;
-use ottla_common::log::LogId;
+use ottla_extension::loss::LossCause;
+use ottla_extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{
     AssignReplicasToDirsRequest, PartitionData as RequestedPartition,

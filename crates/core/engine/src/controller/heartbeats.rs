@@ -17,8 +17,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::status::BrokerCondition;
-use ottla_common::extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
+use ottla_extension::status::BrokerCondition;
+use ottla_extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord, RequestBody,

@@ -4,7 +4,7 @@
 //! between them, and a series that lasts for the node timeout makes the broker gone. A broker that crashes again and
 //! again is suspect for longer each time, so its outages end up in one series.
 
-use ottla_common::extension::status::BrokerCondition;
+use ottla_extension::status::BrokerCondition;
 
 use crate::primitives::hold_down::HoldDown;
 use crate::primitives::time::Mono;

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::FlushScope;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
+use ottla_storage_api::log::FlushScope;
 
 use super::Controller;
 use super::partition_change::{Preference, Rules, change};

@@ -3,10 +3,10 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::memory::{StateKind, Usage};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::MetadataRecord;
+use ottla_storage_api::memory::{StateKind, Usage};
 
 use super::Controller;
 use crate::api::ApiError;

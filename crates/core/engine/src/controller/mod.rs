@@ -53,11 +53,11 @@ use alloc::vec::Vec;
 
 use ottla_access::quota::Throttler;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::memory::MemoryPool;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::voters_record::Voter;
 use ottla_protocol::messages::{ConfigRecord, MetadataRecord};
+use ottla_storage_api::memory::MemoryPool;
 
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::budget::Budgets;

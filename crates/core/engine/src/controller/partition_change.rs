@@ -24,9 +24,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::LossCause;
-use ottla_common::extension::status::{BrokerStatus, LeaderRank};
-use ottla_common::health::MinInsyncReplicas;
+use ottla_config::replication::MinInsyncReplicas;
+use ottla_extension::loss::LossCause;
+use ottla_extension::status::{BrokerStatus, LeaderRank};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::PartitionChangeRecord;
 use ottla_protocol::wire::UnknownTags;

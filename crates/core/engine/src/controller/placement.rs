@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::Losses;
+use ottla_extension::loss::Losses;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 

@@ -10,8 +10,8 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
-use ottla_common::health::MinInsyncReplicas;
+use ottla_config::replication::MinInsyncReplicas;
+use ottla_extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;

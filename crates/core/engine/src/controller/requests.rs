@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
+use ottla_storage_api::log::StorageError;
 
 use super::leadership::Departure;
 use super::{Controller, Operation};

@@ -3,9 +3,9 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use ottla_common::extension::hidden::{RESTORE_ID_PREFIX, restored_topic_id};
-use ottla_common::extension::mirror::Access;
-use ottla_common::extension::tags::{DELETED_TOPIC_ID_TAG, FIRST_EPOCH_TAG};
+use ottla_extension::hidden::{RESTORE_ID_PREFIX, restored_topic_id};
+use ottla_extension::mirror::Access;
+use ottla_extension::tags::{DELETED_TOPIC_ID_TAG, FIRST_EPOCH_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;

@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::status::{BrokerCondition, BrokerStatus};
+use ottla_extension::status::{BrokerCondition, BrokerStatus};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{MetadataRecord, NoOpRecord};
 

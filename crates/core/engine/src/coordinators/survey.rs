@@ -4,10 +4,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::KnownLoss;
-use ottla_common::extension::positions::{HeldTopic, Position, Positions};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, TopicId};
+use ottla_extension::loss::KnownLoss;
+use ottla_extension::positions::{HeldTopic, Position, Positions};
+use ottla_protocol::ids::{LogId, Offset, TopicId};
 
 use crate::metadata::Image;
 

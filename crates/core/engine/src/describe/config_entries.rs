@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_common::health::MinInsyncReplicas;
+use ottla_config::replication::MinInsyncReplicas;
 
 use crate::config::{
     ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, MIN_INSYNC_REPLICAS, Source, Unit, broker, format_value,

@@ -3,7 +3,7 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::HIDDEN_TOPICS_TAG;
+use ottla_extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};

@@ -12,11 +12,11 @@ use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_access::quota::Quotas;
-use ottla_common::log::{DiskJob, Ticket};
-use ottla_common::remote::RemoteJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
+use ottla_storage_api::log::{DiskJob, Ticket};
+use ottla_storage_api::remote::RemoteJob;
 
 use crate::config::ConfigMap;
 use crate::interface::input::{Input, Origin, RequestId};

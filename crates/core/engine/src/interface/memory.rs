@@ -3,9 +3,9 @@
 use alloc::string::String;
 use core::fmt;
 
-use ottla_common::extension::problem::{BudgetProblem, NodeProblem};
-use ottla_common::memory::{MemoryPool, Usage};
+use ottla_extension::problem::{BudgetProblem, NodeProblem};
 use ottla_protocol::ids::PartitionName;
+use ottla_storage_api::memory::{MemoryPool, Usage};
 
 /// The status of one kind of state, for metrics and health checks.
 #[derive(Debug, Clone, PartialEq, Eq)]

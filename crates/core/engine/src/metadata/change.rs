@@ -4,9 +4,9 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::Losses;
-use ottla_common::log::{DeletedLog, LogId};
-use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
+use ottla_extension::loss::Losses;
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
+use ottla_storage_api::log::DeletedLog;
 
 use super::image::{Image, Topic};
 

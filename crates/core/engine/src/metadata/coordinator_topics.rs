@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
+use ottla_storage_api::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::names::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 use crate::config::{

@@ -3,8 +3,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DeletedLog, DeletedPartition, DeletedTopic, LogId};
-use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp};
+use ottla_storage_api::log::{DeletedLog, DeletedPartition, DeletedTopic};
 
 use super::coordinator_topics::CoordinatorTopic;
 use super::image::{Broker, ConfigResource, Image, Partition, Topic};

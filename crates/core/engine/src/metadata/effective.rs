@@ -5,8 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::FlushScope;
 use ottla_protocol::ids::TopicId;
+use ottla_storage_api::log::FlushScope;
 
 use crate::config::{ConfigMap, ConfigValue, Layers, NodeConfig, Source, TopicConfig, format_value, topic};
 

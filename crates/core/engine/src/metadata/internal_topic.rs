@@ -5,8 +5,8 @@
 
 use alloc::format;
 
-use ottla_common::log::LogConfig;
 use ottla_protocol::ErrorCode;
+use ottla_storage_api::log::LogConfig;
 
 use super::coordinator_topics::CoordinatorTopic;
 use crate::config::{ConfigMap, Layers, NodeConfig, Source, format_value, topic};

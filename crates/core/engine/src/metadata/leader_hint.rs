@@ -2,9 +2,8 @@
 
 use alloc::string::String;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 
 use super::Image;
 

@@ -2,10 +2,9 @@
 
 use alloc::sync::Arc;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::coordinator_partition;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 
 use super::{Image, Topic, Viewer};
 

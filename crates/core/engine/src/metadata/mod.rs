@@ -34,7 +34,7 @@ pub(crate) use leader_hint::LeaderHint;
 pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate, locate_for};
 pub(crate) use names::is_internal;
 pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
-pub(crate) use ottla_common::log::LOST_DIRECTORY;
+pub(crate) use ottla_storage_api::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
 pub(crate) use share_partition_key::SharePartitionKey;
 pub(crate) use viewer::READ_ONLY_COPY;

@@ -3,9 +3,9 @@
 use alloc::format;
 
 use ottla_collections::OrdSet;
-pub use ottla_common::log::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
-use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::topic_name;
+pub use ottla_protocol::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::primitives::api_error::ApiError;
 

@@ -4,8 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{PartitionId, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, Uuid};
 
 /// Identifies a share-partition: a topic partition as one share group consumes it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,8 +3,8 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use ottla_common::topic_name;
 use ottla_protocol::records::crc32c;
+use ottla_protocol::topic_name;
 
 use super::image::{ConfigResource, Image, ResourceType};
 use super::names;

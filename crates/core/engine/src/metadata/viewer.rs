@@ -1,7 +1,7 @@
 //! Hides a topic from clients, or keeps them from writing, while it is being restored (ADR 0028) or mirrored (ADR 0042).
 
-use ottla_common::extension::hidden::RESTORE_ID_PREFIX;
-use ottla_common::extension::mirror::{Access, MirrorId};
+use ottla_extension::hidden::RESTORE_ID_PREFIX;
+use ottla_extension::mirror::{Access, MirrorId};
 use ottla_protocol::ErrorCode;
 
 use super::Image;

@@ -3,11 +3,10 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::mirror::MirrorId;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
-use ottla_common::memory::StateKind;
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_extension::mirror::MirrorId;
+use ottla_extension::problem::NodeProblem;
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_storage_api::memory::StateKind;
 
 use super::Node;
 use crate::budget::{PartitionFootprint, config_bytes};

@@ -42,10 +42,9 @@ use alloc::vec::Vec;
 
 use ottla_access::Principal;
 use ottla_access::acl::GrantCache;
-use ottla_common::activity::Fetching;
-use ottla_common::log::LogId;
-use ottla_common::memory::MemoryPool;
-use ottla_protocol::ids::{BrokerEpoch, Uuid};
+use ottla_extension::activity::Fetching;
+use ottla_protocol::ids::{BrokerEpoch, LogId, Uuid};
+use ottla_storage_api::memory::MemoryPool;
 
 use crate::broker::Broker;
 use crate::budget::Budgets;

@@ -4,9 +4,9 @@ use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::memory::PoolLimits;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::memory::PoolLimits;
 
 use super::{Io, Node, RunState, envelope};
 use crate::api::ApiError;

@@ -1,6 +1,6 @@
 //! The rare branches of elections, replication and repair that a long simulation sweep must reach.
 
-ottla_common::coverage_marks! {
+ottla_storage_api::coverage_marks! {
     FOLLOWER_HAS_DAMAGED_LEADER,
     FOLLOWER_HAS_DIVERGED,
     FOLLOWER_REFETCHES_COMPACTED_LOG,

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, Uuid};
+use ottla_storage_api::log::Ticket;
 
 /// The kind of disk job that something waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

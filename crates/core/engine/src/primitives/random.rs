@@ -19,7 +19,7 @@ impl Random {
     }
 
     pub(crate) fn next_u64(&mut self) -> u64 {
-        ottla_common::random::split_mix(&mut self.state)
+        ottla_random::split_mix(&mut self.state)
     }
 
     /// Returns a number in `1..=i32::MAX`.

@@ -3,10 +3,10 @@
 use alloc::format;
 use alloc::vec;
 
-use ottla_common::log::{AppendReport, DiskJob, LogWrite, PendingBatch, ProducerState, SequenceCheck};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerIdAndEpoch, Sequence};
 use ottla_protocol::records::{CheckedBatch, TimestampType, end_txn_batch};
+use ottla_storage_api::log::{AppendReport, DiskJob, LogWrite, PendingBatch, ProducerState, SequenceCheck};
 
 use super::Replica;
 use super::losses::abort_of_abandoned;

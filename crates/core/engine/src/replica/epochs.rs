@@ -3,9 +3,9 @@
 //! The log's epoch cache covers only epochs that have batches. For lookups, a leader adds its current epoch. That epoch
 //! starts where the log ended when the leader was elected.
 
-use ottla_common::log::{EpochCache, OffsetAndEpoch};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::log::{EpochCache, OffsetAndEpoch};
 
 use super::Replica;
 

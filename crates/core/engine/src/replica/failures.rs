@@ -7,9 +7,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, PartitionName};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 use ottla_text::shell::Command;
 
 use super::Replica;

@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
 use ottla_protocol::records::{BatchError, batches};
+use ottla_storage_api::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 
 use super::Replica;
 use super::omissions::Source;

@@ -2,8 +2,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{ForecastQuery, RemoteExtent, WaitsFor};
+use ottla_extension::forecast::WaitsFor;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{ForecastQuery, RemoteExtent};
 
 use super::Replica;
 use crate::primitives::time::Now;

@@ -1,6 +1,6 @@
 //! What held retention allows one replica to delete (ADR 0048).
 
-use ottla_common::config::topic::hold::Hold;
+use ottla_config::topic::hold::Hold;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 
 use super::Replica;

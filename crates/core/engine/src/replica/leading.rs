@@ -2,11 +2,10 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::Loss;
-use ottla_common::health::Replication;
-use ottla_common::log::LogId;
+use ottla_config::replication::Replication;
+use ottla_extension::loss::Loss;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId, Offset, PartitionEpoch};
 
 use super::Replica;
 use super::progress::Advance;

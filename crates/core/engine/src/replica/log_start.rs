@@ -1,7 +1,7 @@
 //! Connects [`LogBounds`](super::state::bounds::LogBounds), which has the rules, to its proposers and to the storage.
 
-use ottla_common::log::{DiskJob, RemovedSegments, RetentionLimits};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, RemovedSegments, RetentionLimits};
 
 use super::Replica;
 use super::state::acks::Completion;

@@ -1,11 +1,11 @@
 //! Reports that a new leader may lack committed records, and keeps the transactions that have lost their markers from
 //! being committed (ADR 0044).
 
-use ottla_common::extension::loss::{Loss, LossCause, Losses};
-use ottla_common::log::{FlushScope, LogState, ProducerState, SequenceCheck};
+use ottla_extension::loss::{Loss, LossCause, Losses};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionEpoch, Timestamp};
 use ottla_protocol::records::{BatchSummary, EndTxn, TransactionResult};
+use ottla_storage_api::log::{FlushScope, LogState, ProducerState, SequenceCheck};
 
 use super::Replica;
 use super::state::acks::AppendError;

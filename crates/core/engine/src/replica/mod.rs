@@ -62,9 +62,9 @@ mod write_rate;
 
 use alloc::sync::Arc;
 
-use ottla_common::log::{DerivedState, LogConfig, LogId, Verification};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, Uuid};
+use ottla_storage_api::log::{DerivedState, LogConfig, Verification};
 
 use crate::config::{ThrottledReplicas, TopicConfig};
 use crate::interface::effect::Effects;

@@ -3,8 +3,9 @@
 //! A follower that may have missed one empties its log and copies the leader's. While it copies, the leader removes no
 //! more of them, so that the copy ends.
 
-use ottla_common::log::{DiskJob, Omissions, PendingBatch};
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, PendingBatch};
 
 use super::Replica;
 use super::state::availability::ReopenReason;

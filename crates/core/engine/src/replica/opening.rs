@@ -9,9 +9,9 @@
 
 use alloc::format;
 
-use ottla_common::log::{DiskJob, LogOpen, LogState, StorageError};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, LogOpen, LogState, StorageError};
 
 use super::Replica;
 use super::progress::Advance;

@@ -4,7 +4,7 @@
 //! write many times as much to the leader, and every follower would drop out of the ISR. So while the followers advance
 //! but have a backlog, those producers wait for the commit too. A follower that has stopped starts no pacing.
 
-use ottla_common::log::FlushScope;
+use ottla_storage_api::log::FlushScope;
 
 use super::Replica;
 use crate::primitives::time::Mono;

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use super::{Advance, FetchIsolation};
 use crate::interface::input::RequestId;

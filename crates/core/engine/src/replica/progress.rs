@@ -1,7 +1,7 @@
 //! Flushes, commits and acknowledges the written records.
 
-use ottla_common::log::{DiskJob, FlushReport, FlushScope, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, FlushReport, FlushScope, StorageError};
 
 use super::Replica;
 use super::state::acks::Completion;

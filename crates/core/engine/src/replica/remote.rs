@@ -7,9 +7,9 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogPrefix, LogRead, LogRestart, LogSearch, OffsetQuery, Ticket};
-use ottla_common::remote::{Lineage, RemoteJob, RemoteSegment};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::log::{DiskJob, LogPrefix, LogRead, LogRestart, LogSearch, OffsetQuery, Ticket};
+use ottla_storage_api::remote::{Lineage, RemoteJob, RemoteSegment};
 
 use super::Replica;
 use crate::interface::effect::{Effect, Effects};

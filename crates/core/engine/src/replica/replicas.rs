@@ -5,9 +5,8 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId, TopicId};
 
 use super::{IdleFetch, Replica};
 use crate::primitives::id_map::IdMap;

@@ -2,8 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{LogId, NodeId, Offset};
 
 use super::Replica;
 use crate::interface::event::PartitionName;

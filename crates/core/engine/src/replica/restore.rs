@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogWrite, PendingBatch};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::CopiedBatch;
+use ottla_storage_api::log::{DiskJob, LogWrite, PendingBatch};
 
 use super::Replica;
 use super::state::acks::{Acked, Acks, AppendError, Completion, Waiter};

@@ -8,12 +8,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    AppendReport, DerivedState, DerivedStateWriter, DiskJob, FlushReport, LogConfig, LogId, LogState,
-};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp, Uuid};
 use ottla_protocol::records::{BatchSummary, CheckedBatch, Compression, ProducerBatch, TimestampType};
+use ottla_storage_api::log::{
+    AppendReport, DerivedState, DerivedStateWriter, DiskJob, FlushReport, LogConfig, LogState,
+};
 
 use super::{Acks, Advance, Completion, ProduceSlot, Replica, Waiter};
 use crate::config::TopicConfig;

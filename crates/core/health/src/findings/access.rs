@@ -1,7 +1,7 @@
 //! Applications that cannot log in, or lack a permission.
 
 use ottla_access::acl::{WILDCARD, WILDCARD_PRINCIPAL};
-use ottla_common::extension::access::ACCESS_HOLD;
+use ottla_extension::access::ACCESS_HOLD;
 use ottla_protocol::ids::NodeId;
 use ottla_text::abbreviate;
 use ottla_text::shell::Command;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::problem::Awaited;
+use ottla_extension::problem::Awaited;
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 

@@ -1,6 +1,6 @@
 //! The problems of log directories.
 
-use ottla_common::extension::volume::{Forecast, VolumeUsage};
+use ottla_extension::volume::{Forecast, VolumeUsage};
 use ottla_protocol::ids::NodeId;
 use ottla_text::{format_count, plural};
 

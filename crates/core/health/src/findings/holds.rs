@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_protocol::ids::NodeId;
 use ottla_text::format_bytes;
 use ottla_text::shell::Command;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::problem::BudgetProblem;
-use ottla_common::memory::{SEGMENT_MAX_BYTES, STATE_MAX_BYTES};
+use ottla_config::broker::{OTTLA_SEGMENT_MEMORY_MAX_BYTES, OTTLA_STATE_MEMORY_MAX_BYTES};
+use ottla_extension::problem::BudgetProblem;
 use ottla_protocol::ids::NodeId;
 use ottla_text::shell::Command;
 
@@ -11,6 +11,9 @@ use crate::finding::Finding;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
+
+const POOL_LIMIT: &str = OTTLA_STATE_MEMORY_MAX_BYTES.name;
+const SEGMENT_LIMIT: &str = OTTLA_SEGMENT_MEMORY_MAX_BYTES.name;
 
 pub(crate) struct MemoryBudgets {
     pub(crate) node: NodeId,
@@ -59,12 +62,12 @@ impl Finding for MemoryBudgets {
         });
 
         match property.as_str() {
-            STATE_MAX_BYTES => {
+            POOL_LIMIT => {
                 let bytes = total_bytes.max(pool_bytes).saturating_mul(2);
                 let raise = Command::new("config set").flag("--cluster").arg(format!("{property}={bytes}"));
                 fix_cause.then_run("If the nodes have memory to spare, enlarge the pool, up to half of it:", raise)
             }
-            SEGMENT_MAX_BYTES => fix_cause.then(format!("Otherwise restart the nodes without {property}.")),
+            SEGMENT_LIMIT => fix_cause.then(format!("Otherwise restart the nodes without {property}.")),
             _ => fix_cause.then(format!(
                 "Otherwise restart the nodes with more memory, and raise {property} if it is set. Begin with the \
                  smallest broker, which limits the others."

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
+use ottla_extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
 use ottla_protocol::ids::Timestamp;
 use ottla_text::abbreviate;
 use ottla_text::shell::Command;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::rebalance::PollTimeout;
+use ottla_extension::rebalance::PollTimeout;
 use ottla_text::{format_count, plural};
 
 use crate::finding::Finding;

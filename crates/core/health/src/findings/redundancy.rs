@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::replication::SAFE_REPLICAS;
 use ottla_text::abbreviate;
 use ottla_text::shell::Command;
 

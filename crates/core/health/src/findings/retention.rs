@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_config::topic::hold::{HOLD_GROUPS, Hold};
 use ottla_text::shell::Command;
 use ottla_text::{abbreviate, format_bytes, format_count, format_duration, plural};
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::problem::{Awaited, WaitingDeadLetters};
-use ottla_common::extension::share::progress_group;
+use ottla_extension::problem::{Awaited, WaitingDeadLetters};
+use ottla_extension::share::progress_group;
 use ottla_text::plural;
 use ottla_text::shell::Command;
 

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use ottla_common::config::topic;
-use ottla_common::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
+use ottla_config::topic;
+use ottla_extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
 use ottla_planner::Disk;
 use ottla_text::shell::Command;
 use ottla_text::{format_bytes, format_duration};

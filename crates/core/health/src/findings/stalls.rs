@@ -1,6 +1,6 @@
 //! Nodes that are alive, but hold writes back (ADR 0032).
 
-use ottla_common::extension::problem::Stall;
+use ottla_extension::problem::Stall;
 use ottla_protocol::ids::NodeId;
 
 use crate::component::Component;

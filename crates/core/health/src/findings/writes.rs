@@ -1,6 +1,6 @@
 //! Producers whose records do not arrive, or do not stay.
 
-use ottla_common::config::topic;
+use ottla_config::topic;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_text::plural;

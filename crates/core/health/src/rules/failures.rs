@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
-use ottla_common::topic_name;
+use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
+use ottla_protocol::topic_name;
 use ottla_usage::{Client, ClientError, FailedLogin, Subscription, is_rejection, is_tool};
 
 use crate::findings::access::{Denial, DeniedAccess, FailedLogins};

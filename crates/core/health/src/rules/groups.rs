@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::activity::STALL_THRESHOLD_MS;
-use ottla_common::extension::problem::{NodeProblem, StuckProblem};
+use ottla_extension::activity::STALL_THRESHOLD_MS;
+use ottla_extension::problem::{NodeProblem, StuckProblem};
 use ottla_lag::{Group, GroupLag, PartitionLag, TransactionStatus, Verdict};
 
 use super::retention::{Unobserved, of_retention};

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use ottla_common::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
+use ottla_extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
 use ottla_protocol::ids::NodeId;
 

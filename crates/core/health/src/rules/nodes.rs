@@ -1,8 +1,8 @@
 //! The rules for brokers, their log directories, the quorum and pending operations.
 
-use ottla_common::extension::problem::{NodeProblem, Stall, StallKind};
-use ottla_common::extension::status::BrokerCondition;
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::replication::SAFE_REPLICAS;
+use ottla_extension::problem::{NodeProblem, Stall, StallKind};
+use ottla_extension::status::BrokerCondition;
 use ottla_planner::Disk;
 use ottla_protocol::ids::NodeId;
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::status::LeaderRank;
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::replication::SAFE_REPLICAS;
+use ottla_extension::status::LeaderRank;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::partitions::{

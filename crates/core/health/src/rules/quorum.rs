@@ -1,7 +1,7 @@
 //! The rule for a quorum that has no leader.
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::NodeId;
 
 use crate::findings::quorum::QuorumRecovery;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_common::extension::rebalance::Rebalance;
+use ottla_extension::rebalance::Rebalance;
 
 use crate::findings::rebalances::{PollTimeouts, RepeatedRebalances};
 use crate::problem::Problem;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::mirror::MirrorStatus;
-use ottla_common::extension::problem::{
+use ottla_extension::mirror::MirrorStatus;
+use ottla_extension::problem::{
     BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
 use ottla_protocol::ids::{NodeId, PartitionName, Timestamp};

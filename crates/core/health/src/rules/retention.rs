@@ -6,8 +6,8 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use ottla_common::activity::STALL_THRESHOLD_MS;
-use ottla_common::log::{Forecast, SizeLimit, TimeLimit, WaitsFor};
+use ottla_extension::activity::STALL_THRESHOLD_MS;
+use ottla_extension::forecast::{Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_lag::{Advance, Group, GroupLag, PartitionLag, Trend, Verdict};
 
 use crate::findings::groups::{Behind, UnreadDeletions};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::loss::{Loss, LossCause};
-use ottla_common::extension::problem::{
+use ottla_extension::loss::{Loss, LossCause};
+use ottla_extension::problem::{
     Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
 };
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, Timestamp};
 
 use crate::snapshot::{Broker, Liveness, LogDir, OutpacedMove, Partition, Quorum, Snapshot, Voter};

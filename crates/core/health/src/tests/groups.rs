@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::{MemberDescription, TopicPartition};
-use ottla_common::extension::rebalance::{PollTimeout, Rebalance};
+use ottla_extension::rebalance::{PollTimeout, Rebalance};
 use ottla_lag::{Advance, Group, GroupLag, PartitionLag, Verdict};
 use ottla_protocol::ids::Offset;
 

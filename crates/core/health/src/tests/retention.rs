@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::log::{Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
+use ottla_extension::forecast::{Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_lag::{Advance, Group, GroupLag, LogBounds, PartitionLag, Trend, Verdict};
 use ottla_protocol::ids::{Offset, Timestamp};
 

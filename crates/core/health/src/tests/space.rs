@@ -1,7 +1,7 @@
 //! The problems of a volume of 100 GiB that is short of space.
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace, VolumeUsage};
 use ottla_protocol::ids::NodeId;
 
 use crate::snapshot::{Broker, Liveness, LogDir, Snapshot};

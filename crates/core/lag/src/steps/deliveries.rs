@@ -6,8 +6,8 @@ use alloc::sync::Arc;
 use core::mem::replace;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest};
-use ottla_common::extension::report::{Report as _, SharePartitionsRequest};
-use ottla_common::extension::share::Delivery;
+use ottla_extension::report::{Report as _, SharePartitionsRequest};
+use ottla_extension::share::Delivery;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
 

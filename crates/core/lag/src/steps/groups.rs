@@ -6,8 +6,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
-use ottla_common::extension::rebalance::Restarts;
-use ottla_common::extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
+use ottla_extension::rebalance::Restarts;
+use ottla_extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeGroupsRequest, ListGroupsRequest, OffsetFetchResponse, ResponseBody};

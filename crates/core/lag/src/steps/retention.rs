@@ -5,8 +5,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
-use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS, Position};
-use ottla_common::log::Forecast;
+use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, Position};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
 

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use core::mem::replace;
 
 use ottla_client_core::{Now, VersionedRequest};
-use ottla_common::extension::problem::{NodeProblem, StuckProblem};
-use ottla_common::extension::report::{ProblemsRequest, Report as _};
+use ottla_extension::problem::{NodeProblem, StuckProblem};
+use ottla_extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::messages::ResponseBody;
 
 use crate::group::GroupLag;

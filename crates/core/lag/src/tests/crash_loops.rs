@@ -1,7 +1,7 @@
 //! Consumers that keep restarting. The measurements are 10 s apart.
 
-use ottla_common::activity::Fetching;
-use ottla_common::extension::problem::NodeProblem;
+use ottla_extension::activity::Fetching;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::messages::ApiKey;
 
 use super::broker::Harness;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::activity::Fetching;
+use ottla_extension::activity::Fetching;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::messages::ApiKey;

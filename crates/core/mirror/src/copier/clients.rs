@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_common::config::topic::restore::MIRROR_ACCESS;
-use ottla_common::extension::mirror::Access;
+use ottla_config::topic::restore::MIRROR_ACCESS;
+use ottla_extension::mirror::Access;
 
 use super::Copier;
 use super::obstacles::Task;

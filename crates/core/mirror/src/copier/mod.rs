@@ -23,8 +23,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::hidden::Chunk;
-use ottla_common::extension::mirror::Access;
+use ottla_extension::hidden::Chunk;
+use ottla_extension::mirror::Access;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 
 use self::obstacles::{Obstacles, Task};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::hidden::Chunk;
+use ottla_extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
 
 /// The set of logs that one flush makes durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,8 +4,9 @@ use std::collections::{HashMap, VecDeque};
 use std::mem;
 use std::sync::Arc;
 
-use ottla_common::log::{DiskJob, DiskReport, LogId};
 use ottla_engine::Input;
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{DiskJob, DiskReport};
 
 use super::Mutex;
 

@@ -4,7 +4,7 @@
 mod flushes;
 mod log_queue;
 
-use ottla_common::log::{DiskJob, Verification};
+use ottla_storage_api::log::{DiskJob, Verification};
 use parking_lot::Mutex;
 
 pub use flushes::{FlushGroup, FlushRequest, Flushes};

@@ -9,12 +9,12 @@ mod selection;
 #[cfg(test)]
 mod tests;
 
-use ottla_common::random::split_mix;
 use ottla_engine::effect::Response;
 use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+use ottla_random::split_mix;
 use serde::Serialize;
 
 pub use self::positions::{FetchOffsets, Positions};

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use ottla_common::memory::{MemoryPool, StateKind, Usage};
 use ottla_engine::budget::{Budget, Growth, Sender};
 use ottla_engine::memory::BudgetReport;
 use ottla_registry::{Counts, Decision, Request, Response};
+use ottla_storage_api::memory::{MemoryPool, StateKind, Usage};
 use parking_lot::Mutex;
 
 /// The REST API's error code for an operation that is not permitted.

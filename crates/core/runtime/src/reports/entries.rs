@@ -1,22 +1,22 @@
 //! Builds the entries of each report, as a super user sees them.
 
-use ottla_common::extension::access::CallerIdentity;
-use ottla_common::extension::event::Record;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::rebalance::{PollTimeout, Rebalance};
-use ottla_common::extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, TieredSize};
-use ottla_common::extension::report::{
-    BackupStatusRequest, CallerRequest, ClientsRequest, DenialsRequest, EventsRequest, ProblemsRequest,
-    RebalancesRequest, Report, SharePartitionsRequest, StoreEventsRequest, TieredSizesRequest, TrafficRequest,
-};
-use ottla_common::extension::share::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
-use ottla_common::remote::{Completeness, RestorableTopic};
 use ottla_engine::group;
 use ottla_engine::input::Origin;
 use ottla_engine::node::TieredPartition;
 use ottla_engine::share::SharePartitionStatus;
+use ottla_extension::access::CallerIdentity;
+use ottla_extension::event::Record;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::rebalance::{PollTimeout, Rebalance};
+use ottla_extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, TieredSize};
+use ottla_extension::report::{
+    BackupStatusRequest, CallerRequest, ClientsRequest, DenialsRequest, EventsRequest, ProblemsRequest,
+    RebalancesRequest, Report, SharePartitionsRequest, StoreEventsRequest, TieredSizesRequest, TrafficRequest,
+};
+use ottla_extension::share::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
+use ottla_storage_api::remote::{Completeness, RestorableTopic};
 
 use super::source::ReportSource;
 

@@ -7,10 +7,10 @@ mod entries;
 mod source;
 
 use bytes::Bytes;
-use ottla_common::extension::report::ReportKind;
 use ottla_engine::api::{AuthorizeReport, ReportReader};
 use ottla_engine::effect::Response;
 use ottla_engine::input::{Origin, Request};
+use ottla_extension::report::ReportKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
@@ -45,7 +45,7 @@ pub fn may_block(request: &Request) -> bool {
 /// Builds the report that `request` names. Returns `None` if it names none.
 #[must_use]
 pub fn build(request: &Request, source: &dyn ReportSource) -> Option<BuiltReport> {
-    use ottla_common::extension::report as requests;
+    use ottla_extension::report as requests;
 
     let (kind, argument) = requested(request)?;
     let serve = match kind {

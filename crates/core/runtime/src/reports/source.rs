@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use ottla_access::acl::{Acls, Authorizer};
-use ottla_common::extension::access::DeniedAction;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::traffic::ThroughputSample;
-use ottla_common::extension::{clients, event};
 use ottla_engine::effect::Denial;
 use ottla_engine::group::GroupReport;
 use ottla_engine::node::RemoteStatus;
 use ottla_engine::share::SharePartitionStatus;
+use ottla_extension::access::DeniedAction;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::traffic::ThroughputSample;
+use ottla_extension::{clients, event};
 
 /// The facts about one node: its engine's state, and what only its driver keeps. No method considers who the reader is.
 pub trait ReportSource {

@@ -5,7 +5,7 @@
 use std::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::hidden::Chunk;
+use ottla_extension::hidden::Chunk;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::{
     BatchError, BatchView, EndTxn, TransactionResult, batches, foreign_producer, marker_at, padding, push_foreign_batch,

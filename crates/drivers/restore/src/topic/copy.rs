@@ -7,7 +7,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_admin::hidden::{GroupKind, Writer};
 use ottla_admin::{Admin, Commits, only};
 use ottla_client_core::TopicPartition;
-use ottla_common::extension::hidden::Chunk;
+use ottla_extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_storage::remote::PartitionPlan;

@@ -4,17 +4,16 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
-use ottla_common::extension::hidden::RESTORE_ID_PREFIX;
-use ottla_common::log::LogId;
-use ottla_common::remote::{Completeness, REMOTE_LOG_METADATA_TOPIC};
 use ottla_engine::config::{ConfigMap, NodeConfig, Owner, Scope};
 use ottla_engine::metadata::{
     ConfigResource, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic, cleanup_configs,
 };
 use ottla_engine::restore::Source;
-use ottla_protocol::ids::{Offset, TopicId};
+use ottla_extension::hidden::RESTORE_ID_PREFIX;
+use ottla_protocol::ids::{LogId, Offset, TopicId};
 use ottla_protocol::records::crc32c;
 use ottla_storage::remote::{At, Backup, Deletion, PartitionPlan, RestorePoint};
+use ottla_storage_api::remote::{Completeness, REMOTE_LOG_METADATA_TOPIC};
 
 use super::chunks::Chunker;
 use super::progress::{GroupOffsets, Replay};

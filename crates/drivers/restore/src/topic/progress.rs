@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use ottla_admin::Commit;
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::KnownLoss;
 use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
 use ottla_engine::restore::limit_to_losses;
+use ottla_extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::{ConfigError, NodeConfig, prefixed};
 use ottla_sasl::Mechanism;
 use ottla_sasl::jaas::JaasFile;

@@ -1,7 +1,7 @@
 //! Helpers for settings that are derived from a node's listeners.
 
 use ottla_access::SecurityProtocol;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::{Listener, host_with_port};
 
 use super::sources::Sources;

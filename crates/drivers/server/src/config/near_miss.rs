@@ -3,8 +3,8 @@
 //! Like Kafka, a node ignores unknown properties, because files also hold those of plugins and of other versions. But
 //! with `log.retention.hour=720` it would delete records after a week, so such a name prevents the start.
 
-use ottla_common::config::prefix::{is_security_property, unprefixed, without_mechanism};
-use ottla_common::config::{Cost, GROUP, Scope, Status, broker, topic};
+use ottla_config::prefix::{is_security_property, unprefixed, without_mechanism};
+use ottla_config::{Cost, GROUP, Scope, Status, broker, topic};
 use ottla_engine::config::{broker_synonym, names};
 
 use super::Sources;

@@ -1,9 +1,9 @@
 //! Resolves the merged configuration sources into a node's settings.
 
-use ottla_common::memory::MEMORY_MAX_BYTES;
 use ottla_engine::config::{
     ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
 };
+use ottla_storage_api::memory::MEMORY_MAX_BYTES;
 
 use super::{Sources, jaas, near_miss, nearest, providers};
 use crate::host::platform;

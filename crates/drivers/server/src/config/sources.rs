@@ -6,7 +6,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_common::config::topic::FLUSH_BEFORE_ACK;
+use ottla_config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::properties::{self, SyntaxError};
 
 /// Where a value was set.

@@ -8,9 +8,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::DiskJob;
 use ottla_engine::{Input, Mono};
 use ottla_runtime::disk::{LogQueue, require_verification};
+use ottla_storage_api::log::DiskJob;
 
 use super::job::{self, InlineBudget};
 use super::work::{Batch, Work};

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use ottla_common::remote::RemoteReport;
 use ottla_engine::Input;
 use ottla_engine::effect::Response;
 use ottla_runtime::validation::{PendingChecks, Tier};
+use ottla_storage_api::remote::RemoteReport;
 
 use super::work::Work;
 use super::{Driver, InboxEntry, NodeState, Responder};

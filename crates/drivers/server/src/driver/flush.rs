@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use ottla_common::log::{DiskJob, LogId};
 use ottla_engine::Input;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_runtime::disk::{FlushGroup, FlushRequest, Flushes};
+use ottla_storage_api::log::DiskJob;
 use parking_lot::Mutex;
 
 use super::Driver;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use ottla_common::log::DiskReport;
 use ottla_engine::Input;
 use ottla_storage::LogManager;
+use ottla_storage_api::log::DiskReport;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 

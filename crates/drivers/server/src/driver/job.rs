@@ -5,8 +5,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ottla_common::log::{DiskJob, Verification};
 use ottla_engine::Mono;
+use ottla_storage_api::log::{DiskJob, Verification};
 
 /// An append up to this size is usually only a copy into the page cache, which is cheaper than waking another thread.
 const MAX_INLINE_APPEND_BYTES: usize = 256 * 1024;
@@ -128,9 +128,9 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_common::log::{LogId, LogWrite, PendingBatch};
-    use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+    use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp};
     use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord};
+    use ottla_storage_api::log::{LogWrite, PendingBatch};
 
     use super::*;
 

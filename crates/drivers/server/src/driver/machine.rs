@@ -1,14 +1,14 @@
 //! The state machine that the driver steps.
 
-use ottla_common::activity::Fetching;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
 use ottla_engine::group::{GroupReport, MonitoredGroups};
 use ottla_engine::memory::BudgetReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, RemoteStatus, ReplicaReport, TransactionReport};
 use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
+use ottla_extension::activity::Fetching;
+use ottla_extension::problem::NodeProblem;
+use ottla_protocol::ids::LogId;
 
 /// A state machine that turns inputs into effects: the engine's node in production, a script in tests.
 pub trait StateMachine: Send {

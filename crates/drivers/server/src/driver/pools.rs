@@ -1,8 +1,9 @@
 //! The driver's thread pools. Each kind of work has its own, so that a backlog of one kind cannot delay another.
 //! Each log directory has its own too, because a disk that hangs keeps every thread that it gets.
 
-use ottla_common::log::{DiskJob, LogId};
+use ottla_protocol::ids::LogId;
 use ottla_runtime::disk::FlushGroup;
+use ottla_storage_api::log::DiskJob;
 use tokio::runtime::Handle;
 
 use super::Pool;

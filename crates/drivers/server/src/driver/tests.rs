@@ -6,7 +6,6 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, DiskReport, LogConfig, LogOpen, LogWrite, PendingBatch, StartupScan, Ticket};
 use ottla_engine::event::NoopObserver;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
@@ -16,6 +15,7 @@ use ottla_protocol::records::{
     BatchBuilder, BatchView, Compression, NewRecord, TargetCompression, TimestampType, ValidationRules,
 };
 use ottla_storage::{Disk, JournalConfig, LogManagerConfig, MemDisk};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogConfig, LogOpen, LogWrite, PendingBatch, StartupScan, Ticket};
 
 use super::*;
 

@@ -3,11 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ottla_common::log::{DiskJob, LogId, Ticket};
-use ottla_common::remote::RemoteJob;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
+use ottla_protocol::ids::LogId;
 use ottla_runtime::disk::LogQueue;
+use ottla_storage_api::log::{DiskJob, Ticket};
+use ottla_storage_api::remote::RemoteJob;
 
 use super::{NodeState, Responder};
 use crate::peers::Queue;

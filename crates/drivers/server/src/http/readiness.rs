@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::problem::NodeProblem;
 use ottla_engine::event::StallKind;
 use ottla_engine::node::{CatchUp, CatchUpStatus};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 use parking_lot::Mutex;
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_common::extension::clients::CONSOLE_CLIENT_ID;
 use ottla_engine::input::Request;
+use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ids::NodeId;
 pub use ottla_protocol::{ErrorCode, messages::ApiKey};
 pub use ottla_runtime::faults::{ActiveRule, Effect, InvalidRule, Rule, When};

@@ -26,13 +26,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ottla_access::Principal;
-use ottla_common::memory::StateKind;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{ConfigMap, NodeConfig};
 use ottla_engine::effect::{Denial, SecurityChange};
 use ottla_engine::input::Origin;
 use ottla_engine::memory::BudgetReport;
 use ottla_runtime::connection::Admission;
+use ottla_storage_api::memory::StateKind;
 use ottla_usage::TrackerStats;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;

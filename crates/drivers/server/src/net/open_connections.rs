@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::{Owner, Principal};
-use ottla_common::memory::{MemoryPool, StateKind};
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::ConnectionLimits;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_engine::memory::BudgetReport;
+use ottla_storage_api::memory::{MemoryPool, StateKind};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -327,8 +327,8 @@ impl Drop for Registration {
 
 #[cfg(test)]
 mod tests {
-    use ottla_common::memory::PoolLimits;
     use ottla_engine::config::NodeConfig;
+    use ottla_storage_api::memory::PoolLimits;
 
     use super::*;
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::problem::{DamageProblem, NodeProblem};
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::problem::{DamageProblem, NodeProblem};
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::Timestamp;
 use ottla_usage::Report;
 

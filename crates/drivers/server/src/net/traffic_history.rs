@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ottla_common::extension::traffic::ThroughputSample;
+use ottla_extension::traffic::ThroughputSample;
 use parking_lot::Mutex;
 
 use crate::driver::wall;

@@ -1,6 +1,6 @@
 //! The client ids with which nodes connect to brokers.
 
-use ottla_common::activity::LAG_CLIENT_ID;
+use ottla_extension::activity::LAG_CLIENT_ID;
 use ottla_protocol::records::REGISTRY_CLIENT_ID;
 
 /// The client id with which a node copies its events to other brokers.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 
 use ottla_access::acl::{Action, Operation, ResourceType};
-use ottla_common::extension::access::DeniedAction;
+use ottla_extension::access::DeniedAction;
 
 const MAX_DENIALS: usize = 200;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_access::SecurityProtocol;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::Properties;
 use ottla_sasl::Mechanism;
 use ottla_sasl::server::{AuthError, Environment, Inspection, ServerConfig, ServerSession, Step};

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 use ottla_access::Principal;
 use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::prefixed;
 use ottla_engine::input::Origin;
 use ottla_sasl::Mechanism;

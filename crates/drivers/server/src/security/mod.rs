@@ -34,7 +34,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use ottla_access::acl::{Action, Authorizer};
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::config::{ConfigMap, NodeConfig, SecurityConfig};
 use ottla_engine::metadata::image::SecurityMetadata;
 use tokio::runtime::Handle;

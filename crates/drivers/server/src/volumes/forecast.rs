@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use ottla_common::extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace};
-use ottla_common::log::LogConfig;
+use ottla_extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace};
 use ottla_protocol::ids::TopicId;
+use ottla_storage_api::log::LogConfig;
 
 use super::growth::{Growth, Sample, TopicTrend, Trend};
 

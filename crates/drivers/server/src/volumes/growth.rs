@@ -6,8 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LogId, TopicId};
 
 const MINUTE: u64 = 60;
 const HOUR: u64 = 60 * MINUTE;

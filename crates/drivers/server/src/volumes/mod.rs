@@ -12,14 +12,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::volume::{Cleanup, VolumeUsage};
-use ottla_common::log::{LogDirUsage, LogId};
 use ottla_engine::config::NodeConfig;
 use ottla_engine::metadata::{Image, topic_config};
 use ottla_engine::node::ReplicaReport;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::volume::{Cleanup, VolumeUsage};
 use ottla_planner::Disk;
-use ottla_protocol::ids::{Offset, TopicId};
+use ottla_protocol::ids::{LogId, Offset, TopicId};
+use ottla_storage_api::log::LogDirUsage;
 use parking_lot::Mutex;
 
 use crate::driver::{Driver, NodeState};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_common::extension::volume::{Cleanup, Forecast};
-use ottla_common::log::{CleanupPolicy, LogConfig, LogId};
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_extension::volume::{Cleanup, Forecast};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
+use ottla_storage_api::log::{CleanupPolicy, LogConfig};
 
 use super::forecast::{TopicLimits, forecast};
 use super::growth::{Growth, LogSample, Sample};

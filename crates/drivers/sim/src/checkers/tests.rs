@@ -7,8 +7,7 @@ mod transactions;
 
 use std::sync::Arc;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId, Uuid};
 
 use crate::history::{
     Circumstances, Excuse, Expiration, FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation,

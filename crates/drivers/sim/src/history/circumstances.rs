@@ -3,8 +3,7 @@
 use std::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LogId, TopicId};
 
 use super::{LateRequest, OpKind, Operation, Tp};
 

@@ -1,10 +1,10 @@
 //! An operator's requests for backups and purges, and the restore points that must remain despite them.
 
 use ottla_collections::OrdMap;
-use ottla_common::remote::BackupSummary;
 use ottla_engine::metadata::{ConfigResource, ResourceType};
 use ottla_protocol::messages::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_storage_api::remote::BackupSummary;
 
 use super::Simulation;
 

@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::{BatchHeader, BatchView, RecordIter, batches};
 
 use super::dump;

@@ -12,8 +12,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::BatchHeader;
 use ottla_storage::{Disk as _, FileMode, MemDisk};
 

@@ -3,9 +3,9 @@
 //! record may be lost.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_engine::Node;
 use ottla_engine::metadata::Partition;
+use ottla_protocol::ids::LogId;
 
 use super::machine::{FileDamage, VERIFY_METADATA_MS};
 use super::{CLOSED_WITHIN_US, Machine, Simulation};

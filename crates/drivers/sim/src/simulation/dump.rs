@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_common::log::{AppendedBatch, EpochCache, LogId, LogState, ProducerState, ProducerTable, StorageErrorKind};
-use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_protocol::ids::{LogId, Offset, ProducerId};
 use ottla_protocol::records::{BatchHeader, BatchView, EndTxn, MAX_DECOMPRESSED_BYTES, RecordIter, batches};
 use ottla_storage::LogManager;
+use ottla_storage_api::log::{AppendedBatch, EpochCache, LogState, ProducerState, ProducerTable, StorageErrorKind};
 
 use super::raw::StoredBatch;
 use crate::checkers::Anomaly;

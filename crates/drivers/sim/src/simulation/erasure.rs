@@ -6,8 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::{BatchHeader, BatchView, MAGIC};
 use ottla_storage::{Disk as _, MemDisk};
 

@@ -1,8 +1,8 @@
 //! Injects random faults and tracks their fault windows.
 
-use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_storage::{CrashKind, Operation};
+use ottla_storage_api::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::machine::{Calls, DiskStall};
 use super::plan::{DEAD_LETTER_TOPIC, IsolationFaults};

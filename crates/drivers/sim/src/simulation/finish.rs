@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
 use ottla_storage::CrashKind;
 
 use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};

@@ -4,7 +4,7 @@
 //!
 //! - `not-grown`: after the faults, the cluster has three voters, and every partition has three replicas.
 
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::replication::SAFE_REPLICAS;
 
 use super::{Anomaly, CLOSED_WITHIN_US, Machine, ScheduledEvent, Simulation};
 use crate::history::MachineFault;

@@ -3,7 +3,7 @@
 //! - `endless-healing`: after the faults, the moves come to an end, and no further move follows.
 //! - `wrong-healing`: each partition then has its original number of replicas, and no throttle remains.
 
-use ottla_common::balancer::MOVING_PARTITIONS;
+use ottla_config::balancer::MOVING_PARTITIONS;
 use ottla_engine::metadata::{ConfigResource, Partition};
 
 use super::plan::HEALING_INTERVAL_MS;

@@ -9,9 +9,8 @@
 //! dropped an fsync.
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::health::Replication;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
+use ottla_config::replication::Replication;
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::messages::{ProduceRequest, ResponseBody};
 
 use super::machine::{Machine, host};

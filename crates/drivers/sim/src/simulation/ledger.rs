@@ -10,9 +10,9 @@
 use std::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, PendingBatch};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::BatchView;
+use ottla_storage_api::log::PendingBatch;
 
 use super::{Anomaly, Machine, Simulation};
 use crate::client::{TRANSACTION_TIMEOUT_MS_MAX, value};

@@ -5,12 +5,11 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_engine::Node;
 use ottla_engine::config::Properties;
 use ottla_engine::input::ConnectionId;
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{LogId, NodeId, Offset};
 use ottla_storage::CrashKind;
 
 use super::connections::{Caller, Packet};

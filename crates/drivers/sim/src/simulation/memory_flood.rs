@@ -4,10 +4,10 @@
 //! `memory-exceeded`: the flooded state never takes more than twice a node's pool. It can take more than the pool for a
 //! moment, when a node takes over the coordinators of two others.
 
-use ottla_common::memory::StateKind;
 use ottla_engine::Node;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::{InitProducerIdRequest, OffsetCommitRequest};
+use ottla_storage_api::memory::StateKind;
 
 use super::machine::{ADMIN, host};
 use super::probes::Purpose;

@@ -11,9 +11,8 @@
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_engine::metadata::{Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC};
-use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId, TopicId};
 
 use super::machine::{Machine, host};
 use super::{Anomaly, Simulation};

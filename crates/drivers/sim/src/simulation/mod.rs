@@ -76,9 +76,8 @@ mod transaction_bugs;
 mod transport;
 mod wire;
 
-use ottla_common::log::LogId;
 use ottla_engine::input::ConnectionId;
-use ottla_protocol::ids::{Offset, TopicId};
+use ottla_protocol::ids::{LogId, Offset, TopicId};
 use ottla_runtime::faults::Rules;
 
 use self::administration::Administration;

@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, PendingBatch};
 use ottla_engine::Event;
 use ottla_engine::input::ConnectionId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::RequestBody;
+use ottla_storage_api::log::PendingBatch;
 
 use super::host::Host;
 

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_protocol::ids::NodeId;
 use ottla_storage::{CrashKind, JournalConfig};
+use ottla_storage_api::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::InjectedBug;
 use super::planned_clients::{PlannedGroup, PlannedShareGroup, PlannedTransactions};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use ottla_access::Principal;
 use ottla_access::acl::ResourceType;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::report::ReportKind;
 use ottla_engine::input::ConnectionId;
+use ottla_extension::report::ReportKind;
 use ottla_protocol::frame::{RequestHeader, encode_request};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 

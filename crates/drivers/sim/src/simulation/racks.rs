@@ -2,7 +2,7 @@
 //! replica in the consumer's rack (KIP-392).
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::DECOMMISSIONING_BROKERS;
+use ottla_config::balancer::DECOMMISSIONING_BROKERS;
 use ottla_engine::metadata::{ConfigResource, Image};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ResponseBody;

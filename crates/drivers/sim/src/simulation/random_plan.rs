@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::config::topic::hold::{ALL_GROUPS, HOLD_GROUPS};
+use ottla_config::topic::hold::{ALL_GROUPS, HOLD_GROUPS};
 use ottla_storage::CrashKind;
 
 use super::features::{Feature, Features};

@@ -3,8 +3,7 @@
 //! Half of the moves between brokers are undone as soon as they have completed. The first broker's flushes stall
 //! meanwhile, so that it gets the partition back while a flush of the deleted replica is still running.
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_protocol::messages::{AlterPartitionReassignmentsRequest, AlterReplicaLogDirsRequest};

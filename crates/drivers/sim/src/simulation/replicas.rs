@@ -12,9 +12,8 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::LogId;
 use ottla_engine::metadata::Partition;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::{BatchView, batches};
 
 use super::machine::Machine;

@@ -5,7 +5,7 @@
 //!   a name in a field that the redaction does not know.
 
 use ottla_access::acl::ResourceType;
-use ottla_common::extension::report::ReportKind;
+use ottla_extension::report::ReportKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{DescribeClusterRequest, ResponseBody};
 use serde_json::Value;

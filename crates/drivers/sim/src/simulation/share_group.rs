@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{LogId, PartitionId};
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::{DescribeShareGroupOffsetsRequest, ResponseBody};
 use ottla_protocol::records::{Record, batches};

@@ -9,12 +9,11 @@
 //! - `wrong-stall`: a node whose disk or listener has caused an outage reports that. No healthy node reports a stall of
 //!   its own, and a node whose disk hangs still follows the metadata.
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
 use ottla_engine::event::StallKind;
 use ottla_engine::metadata::ConfigResource;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::{CreateTopicsRequest, RequestBody, ResponseBody};
 
 use super::access::produce;

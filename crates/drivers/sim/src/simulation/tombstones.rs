@@ -3,8 +3,7 @@
 //! No key is written twice. So a replica that misses a tombstone keeps that key for good, and the comparison of the
 //! replicas reports `divergence`.
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};

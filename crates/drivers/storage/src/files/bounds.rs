@@ -8,9 +8,10 @@ use std::ops::Range;
 use std::path::Path;
 
 use bytes::{Buf as _, BufMut as _, TryGetError};
-use ottla_common::log::{EpochCache, LogId, Omissions};
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_extension::omissions::Omissions;
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 use ottla_protocol::records::{crc32c, crc32c_append};
+use ottla_storage_api::log::EpochCache;
 
 use super::names::{self, DirName};
 use super::{checkpoint, partition_metadata};

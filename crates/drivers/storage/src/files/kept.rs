@@ -5,9 +5,9 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_common::log::{DeletedPartition, DeletedTopic};
-use ottla_common::versioned::{self, Unreadable, Versioned};
+use ottla_extension::versioned::{self, Unreadable, Versioned};
 use ottla_protocol::ids::{LeaderEpoch, NodeId};
+use ottla_storage_api::log::{DeletedPartition, DeletedTopic};
 use serde::{Deserialize, Serialize};
 
 use super::checksummed;

@@ -10,9 +10,9 @@
 use std::io::{self, IoSlice};
 use std::path::Path;
 
-use ottla_common::log::{AppendedBatch, DerivedState, ProducerState, ProducerTable};
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::crc32c;
+use ottla_storage_api::log::{AppendedBatch, DerivedState, ProducerState, ProducerTable};
 
 use super::names::{FileKind, parse_segment_file};
 use crate::disk::{Entry, read_file};

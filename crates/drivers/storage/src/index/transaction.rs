@@ -8,9 +8,9 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
-use ottla_common::log::AbortedTransaction;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::crc32c_append;
+use ottla_storage_api::log::AbortedTransaction;
 use parking_lot::Mutex;
 
 use super::entries::EntryFile;

@@ -6,9 +6,9 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{AbortedTransaction, StorageError};
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::TransactionResult;
+use ottla_storage_api::log::{AbortedTransaction, StorageError};
 
 use super::Log;
 use super::control::ControlBatch;

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_common::log::{AppendReport, LogConfig, LogId, LogWrite, PendingBatch, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
+use ottla_storage_api::log::{AppendReport, LogConfig, LogWrite, PendingBatch, StorageError, StorageErrorKind};
 
 use super::control::ControlBatch;
 use super::postponed_rolls::Due;

@@ -9,8 +9,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_common::log::{EpochCache, LogId, StorageError, StorageErrorKind};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{EpochCache, StorageError, StorageErrorKind};
 use parking_lot::Mutex;
 
 use super::Log;

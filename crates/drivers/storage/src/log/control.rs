@@ -1,10 +1,10 @@
 //! Control batches, and their effect on the producer state.
 
-use ottla_common::log::ProducerTable;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{
     BatchSummary, BatchView, ControlType, EndTxn, TransactionResult, end_txn_coordinator_epoch,
 };
+use ottla_storage_api::log::ProducerTable;
 
 use crate::index::AbortedEntry;
 

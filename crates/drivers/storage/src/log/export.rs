@@ -7,10 +7,10 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::{ProducerTable, StorageError, StorageErrorKind, Upload, UploadBacklog, UploadQuery};
-use ottla_common::remote::RemoteSegment;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{BatchView, batches};
+use ottla_storage_api::log::{ProducerTable, StorageError, StorageErrorKind, Upload, UploadBacklog, UploadQuery};
+use ottla_storage_api::remote::RemoteSegment;
 
 use super::Log;
 use super::control::ControlBatch;

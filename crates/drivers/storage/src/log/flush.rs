@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 use parking_lot::RecursiveRwLockReadGuard;
 
 use super::{Log, LogOffsets};

@@ -7,11 +7,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_common::log::{
-    BytesBelow, Deletion, Forecast, ForecastQuery, LogConfig, RemoteExtent, SizeLimit, StorageError, TimeLimit,
-    WaitsFor, bytes_until_excess, retained_until,
-};
+use ottla_extension::forecast::{BytesBelow, Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::{
+    ForecastQuery, LogConfig, RemoteExtent, StorageError, bytes_until_excess, retained_until,
+};
 
 use super::Log;
 use crate::segment::Segment;

@@ -13,8 +13,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{MoveProgress, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{MoveProgress, StorageError};
 use parking_lot::RecursiveRwLockWriteGuard;
 
 use super::{Log, LogOffsets};

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, StorageError};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::StorageError;
 
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::bounds::{self, Bounds};

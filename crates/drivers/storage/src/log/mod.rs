@@ -37,8 +37,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ottla_common::log::{DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, ProducerState, StorageError};
-use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, ProducerId};
+use ottla_storage_api::log::{DerivedState, DerivedStateWriter, EpochCache, LogConfig, ProducerState, StorageError};
 use parking_lot::{Mutex, RecursiveRwLock, RwLock};
 
 use crate::Disk;

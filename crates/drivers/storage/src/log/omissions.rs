@@ -2,8 +2,9 @@
 //!
 //! The bounds record an omission before the log has it. The derived state shows it from the moment that a read can.
 
-use ottla_common::log::{LogConfig, Omissions, StorageError};
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{LogConfig, StorageError};
 
 use super::Log;
 use super::recover::Recovered;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use ottla_common::log::{DerivedStateWriter, FlushScope, LogConfig, LogId, StorageError};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{DerivedStateWriter, FlushScope, LogConfig, StorageError};
 use parking_lot::{Mutex, RecursiveRwLock, RwLock};
 
 use super::append::create_segment;

@@ -8,11 +8,10 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{
-    LogConfig, LogId, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError,
-    retained_until,
+use ottla_protocol::ids::{LogId, Offset, PartitionName, Timestamp};
+use ottla_storage_api::log::{
+    LogConfig, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError, retained_until,
 };
-use ottla_protocol::ids::{Offset, PartitionName, Timestamp};
 
 use super::Log;
 use crate::segment::Segment;

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::{
     LogConfig, ProducerExpiration, RemovalReason, RemovedSegments, RetentionLimits, StorageError, StorageErrorKind,
 };
-use ottla_common::log::{Tiering, bytes_until_excess, retained_until};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::{Tiering, bytes_until_excess, retained_until};
 
 use super::{Log, LogOffsets};
 use crate::files::bounds::Bounds;

@@ -4,9 +4,9 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_common::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
+use ottla_storage_api::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
 
 use super::Log;
 use crate::error::corrupt;

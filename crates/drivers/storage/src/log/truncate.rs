@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{EpochCache, LogRestart, ProducerTable, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_storage_api::log::{EpochCache, LogRestart, ProducerTable, StorageError, StorageErrorKind};
 
 use super::append::create_segment;
 use super::flush::RecoveryCheckpoint;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{DerivedState, EpochCache, LogWrite, ProducerState, StorageError, StorageErrorKind};
 use ottla_protocol::ids::ProducerId;
+use ottla_storage_api::log::{DerivedState, EpochCache, LogWrite, ProducerState, StorageError, StorageErrorKind};
 
 use super::Log;
 use crate::error::failed_midway;

@@ -5,7 +5,7 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{FlushScope, StorageError};
+use ottla_storage_api::log::{FlushScope, StorageError};
 
 use super::Log;
 use crate::FileMode;

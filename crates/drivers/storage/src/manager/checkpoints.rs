@@ -8,8 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, StorageError};
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_storage_api::log::StorageError;
 use parking_lot::Mutex;
 
 use crate::Disk;

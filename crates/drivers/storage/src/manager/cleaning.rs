@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{CleanReport, LogClean, LogId, StorageError, is_group_topic};
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_protocol::topic_name::is_group_topic;
+use ottla_storage_api::log::{CleanReport, LogClean, StorageError};
 
 use super::LogManager;
 use super::log_dir::LogDir;

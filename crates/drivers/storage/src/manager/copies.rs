@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use ottla_common::log::ReadSlice;
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::ReadSlice;
 
 /// The limit for a node. Each read in progress may exceed it by its own size.
 const MAX_HELD_BYTES: usize = 16 << 20;

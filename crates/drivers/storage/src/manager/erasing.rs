@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 use parking_lot::Mutex;
 
 use super::LogManager;

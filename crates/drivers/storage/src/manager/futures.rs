@@ -5,8 +5,8 @@
 
 use std::path::PathBuf;
 
-use ottla_common::log::{LOST_DIRECTORY, LogId, LogOpen, StorageError, StorageErrorKind};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::{LOST_DIRECTORY, LogOpen, StorageError, StorageErrorKind};
 
 use super::LogManager;
 use super::log_dir::{FutureDir, LogDir};

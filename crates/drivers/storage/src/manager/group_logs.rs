@@ -3,7 +3,7 @@
 //! These logs may use a part of the [reserve](super::reserve). To stay within it, they roll small segments while the
 //! reserve is short. The engine then compacts or prunes those, as after any roll.
 
-use ottla_common::log::{AppendReport, CleanReport, LogWrite, StorageError, StorageErrorKind};
+use ottla_storage_api::log::{AppendReport, CleanReport, LogWrite, StorageError, StorageErrorKind};
 
 use super::LogManager;
 use super::log_dir::LogDir;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, StorageError};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
+use ottla_storage_api::log::StorageError;
 use parking_lot::Mutex;
 
 use super::LogManager;

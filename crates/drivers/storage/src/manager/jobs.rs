@@ -1,7 +1,7 @@
 //! Dispatches the engine's disk jobs.
 
-use ottla_common::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError, Verification};
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{DiskJob, DiskReport, LogRead, LogSearch, ReadSlice, StorageError, Verification};
 
 use super::LogManager;
 use crate::log::Destination;
@@ -87,7 +87,7 @@ impl LogManager {
 
     /// Returns the node's memory pool. The storage is the first part of a node to start, so it creates the pool.
     #[must_use]
-    pub fn memory_pool(&self) -> &std::sync::Arc<ottla_common::memory::MemoryPool> {
+    pub fn memory_pool(&self) -> &std::sync::Arc<ottla_storage_api::memory::MemoryPool> {
         &self.open_files.segments.pool
     }
 

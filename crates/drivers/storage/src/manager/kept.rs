@@ -7,8 +7,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_common::log::{DeletedLog, LogConfig, LogId, StorageError, Tiering};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{DeletedLog, LogConfig, StorageError, Tiering};
 
 use super::log_dir::LogDir;
 use super::reserve::Share;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId, Uuid};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 use parking_lot::Mutex;
 
 use super::checkpoints::Checkpoints;

@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, SnapshotBytes, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_storage_api::log::{SnapshotBytes, StorageError, StorageErrorKind};
 
 use super::LogManager;
 use super::reserve::Share;

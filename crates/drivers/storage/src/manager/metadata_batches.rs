@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, crc32c, parse_header};
+use ottla_storage_api::log::StorageError;
 
 use crate::damage::{CHECKSUMMED_FROM, is_torn_write};
 use crate::error::IoResultExt;

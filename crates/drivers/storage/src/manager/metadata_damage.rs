@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    LogId, LogState, MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild, StartupScan, StorageError,
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
+use ottla_storage_api::log::{
+    LogState, MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild, StartupScan, StorageError,
 };
-use ottla_protocol::ids::{Offset, PartitionId};
 
 use super::LogManager;
 use super::metadata_batches::{IntactBatch, Segments, UNBOUNDED, check_snapshot, intact_prefix, read_from};
@@ -259,7 +259,7 @@ impl LogManager {
     /// Replaces the segments of the metadata log, which may be open, and opens the new log.
     ///
     /// # Errors
-    /// After [`StorageErrorKind::Full`](ottla_common::log::StorageErrorKind::Full) the log is unchanged.
+    /// After [`StorageErrorKind::Full`](ottla_storage_api::log::StorageErrorKind::Full) the log is unchanged.
     pub fn rebuild_metadata_log(&self, rebuild: &MetadataRebuild) -> Result<LogState, StorageError> {
         let log_dir = self.metadata_log_dir();
         log_dir.check_online()?;

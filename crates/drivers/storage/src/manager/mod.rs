@@ -33,11 +33,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{
-    LogConfig, LogDirUsage, LogId, LogRead, LogSearch, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits,
-    StorageError, StorageErrorKind, TimestampAndOffset, is_group_topic,
+use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::topic_name::is_group_topic;
+use ottla_storage_api::log::{
+    LogConfig, LogDirUsage, LogRead, LogSearch, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits,
+    StorageError, StorageErrorKind, TimestampAndOffset,
 };
-use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use parking_lot::{Mutex, RwLock};
 
 use self::housekeeping::PendingDeletion;

@@ -11,8 +11,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{LogId, LogMove, MoveProgress, MoveReport, MoveStep, StorageError, StorageErrorKind};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::{LogMove, MoveProgress, MoveReport, MoveStep, StorageError, StorageErrorKind};
 
 use super::LogManager;
 use super::log_dir::{FutureDir, LogDir};

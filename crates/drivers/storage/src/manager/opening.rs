@@ -5,11 +5,11 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{
-    LOST_DIRECTORY, LogId, LogOpen, LogState, ScannedFuture, ScannedLog, StartupScan, StorageError, StorageErrorKind,
-    is_group_topic,
+use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId, Uuid};
+use ottla_protocol::topic_name::is_group_topic;
+use ottla_storage_api::log::{
+    LOST_DIRECTORY, LogOpen, LogState, ScannedFuture, ScannedLog, StartupScan, StorageError, StorageErrorKind,
 };
-use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
 
 use super::LogManager;
 use super::log_dir::LogDir;

@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, LogRepair, LogScrub, ScrubReport, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_storage_api::log::{LogRepair, LogScrub, ScrubReport, StorageError, StorageErrorKind};
 
 use super::LogManager;
 use crate::disk::{read_file, replace_file};

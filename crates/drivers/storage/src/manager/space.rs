@@ -1,7 +1,7 @@
 //! Decides which writes may use a log directory that is almost full.
 
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_planner::Disk as Volume;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use super::LogManager;
 use super::log_dir::LogDir;

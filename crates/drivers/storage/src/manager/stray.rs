@@ -5,8 +5,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::{LogId, StorageError};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::StorageError;
 
 use super::LogManager;
 use super::log_dir::LogDir;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{EpochCache, LogId, StrayId, StrayLog, StrayPart};
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::{EpochCache, StrayId, StrayLog, StrayPart};
 
 use super::LogManager;
 use super::log_dir::LogDir;

@@ -4,9 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use ottla_common::log::StoredMetadata;
 use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::records::{HEADER_BYTES, is_legacy_message, legacy_message_bytes};
+use ottla_storage_api::log::StoredMetadata;
 
 use super::{LogManagerConfig, StartError, log_dir, reserve};
 use crate::disk::read_file;

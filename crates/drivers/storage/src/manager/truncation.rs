@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{LogId, LogRestart, LogState, StorageError};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{LogRestart, LogState, StorageError};
 
 use super::LogManager;
 use super::opening::state_of;
@@ -21,7 +21,7 @@ impl LogManager {
     /// then be truncated or overwritten before the slice is sent.
     ///
     /// # Errors
-    /// After [`StorageErrorKind::Full`](ottla_common::log::StorageErrorKind::Full) the log is unchanged. It rejects
+    /// After [`StorageErrorKind::Full`](ottla_storage_api::log::StorageErrorKind::Full) the log is unchanged. It rejects
     /// appends until the truncation succeeds or [`LogManager::open`] is called.
     pub fn truncate(&self, log: LogId, to: Offset) -> Result<LogState, StorageError> {
         self.truncate_with(log, |log, save_end| log.truncate(to, save_end))
@@ -33,7 +33,7 @@ impl LogManager {
     /// A crash during the truncation leaves a prefix of the log or an empty log.
     ///
     /// # Errors
-    /// After [`StorageErrorKind::Full`](ottla_common::log::StorageErrorKind::Full) the log is either unchanged or
+    /// After [`StorageErrorKind::Full`](ottla_storage_api::log::StorageErrorKind::Full) the log is either unchanged or
     /// empty. It rejects appends until the truncation succeeds or [`LogManager::open`] is called.
     pub fn truncate_fully(&self, log: LogId, at: Offset) -> Result<LogState, StorageError> {
         self.truncate_with(log, |log, save_end| log.truncate_fully(at, save_end))

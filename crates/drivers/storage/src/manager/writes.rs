@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{
-    AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogWrite, StorageError, StorageErrorKind, is_group_topic,
+use ottla_protocol::ids::{LogId, Offset, Uuid};
+use ottla_protocol::topic_name::is_group_topic;
+use ottla_storage_api::log::{
+    AppendReport, DiskJob, DiskReport, FlushReport, LogWrite, StorageError, StorageErrorKind,
 };
-use ottla_protocol::ids::{Offset, Uuid};
 
 use super::log_dir::LogDir;
 use super::reserve::Share;

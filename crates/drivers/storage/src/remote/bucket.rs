@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use ottla_common::log::{StorageError, StorageErrorKind};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 /// The result of an operation on remote storage.
 pub type Outcome<T> = Result<T, StorageError>;

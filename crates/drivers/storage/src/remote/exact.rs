@@ -4,9 +4,9 @@
 //! batches' own checksums omit their offset and leader epoch, so those are compared with the index and the metadata.
 
 use bytes::Bytes;
-use ottla_common::log::{LogRead, ReadSlice};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchHeader, Records, batches};
+use ottla_storage_api::log::{LogRead, ReadSlice};
 
 use super::bucket::Outcome;
 use super::segment::{IndexEntry, OpenSegment};

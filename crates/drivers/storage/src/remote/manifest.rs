@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use base64::Engine as _;
-use ottla_common::log::{EpochCache, LogId};
-use ottla_common::remote::RemoteSegment;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::records::{Compression, MAX_DECOMPRESSED_BYTES, crc32c, crc32c_append, decompress};
+use ottla_storage_api::log::EpochCache;
+use ottla_storage_api::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
 use crate::log::ExportedIndexes;

@@ -20,9 +20,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use ottla_common::log::LogId;
-use ottla_common::remote::{RemoteJob, RemoteOutcome};
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
+use ottla_storage_api::remote::{RemoteJob, RemoteOutcome};
 use parking_lot::Mutex;
 
 use self::backup::Writer;

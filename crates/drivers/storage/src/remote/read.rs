@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use ottla_common::log::{LogId, LogRead, ReadSlice, StorageError};
-use ottla_common::remote::{Lineage, Link};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{LogRead, ReadSlice, StorageError};
+use ottla_storage_api::remote::{Lineage, Link};
 
 use super::bucket::{Outcome, unavailable};
 use super::cache::{Need, Part};

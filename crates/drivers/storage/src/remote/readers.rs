@@ -7,9 +7,8 @@
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
-use ottla_common::log::LogId;
-use ottla_common::remote::RemoteSegment;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::remote::RemoteSegment;
 
 /// A reader needs its current chunk and the next, and the cache also holds indexes and finished chunks.
 const CHUNKS_PER_READER: usize = 4;

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use ottla_common::log::{LogSearch, OffsetQuery, TimestampAndOffset};
-use ottla_common::remote::{Lineage, Link};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
+use ottla_storage_api::log::{LogSearch, OffsetQuery, TimestampAndOffset};
+use ottla_storage_api::remote::{Lineage, Link};
 
 use super::RemoteStorage;
 use super::bucket::Outcome;

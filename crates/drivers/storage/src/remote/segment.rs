@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
-use ottla_common::log::{EpochCache, LogPrefix, ProducerTable, StorageError, StorageErrorKind};
-use ottla_common::remote::RemoteSegment;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{BatchHeader, BatchView, Compression, HEADER_BYTES, crc32c, decompress, parse_header};
+use ottla_storage_api::log::{EpochCache, LogPrefix, ProducerTable, StorageError, StorageErrorKind};
+use ottla_storage_api::remote::RemoteSegment;
 
 use super::RemoteStorage;
 use super::bucket::{Bucket, Outcome, damaged};

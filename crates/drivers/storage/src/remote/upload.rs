@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use ottla_common::remote::RemoteSegment;
 use ottla_protocol::records::crc32c_append;
+use ottla_storage_api::remote::RemoteSegment;
 use parking_lot::Mutex;
 
 use super::RemoteStorage;

@@ -6,8 +6,8 @@
 //! batch. Either makes the segment suspect.
 
 use bytes::Bytes;
-use ottla_common::log::{EpochCache, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{EpochCache, StorageError, StorageErrorKind};
 
 use super::{
     BatchInfo, BatchScanner, Boundary, Expected, Found, MAX_RELATIVE_OFFSET, Segment, SegmentState, Step, Verifier,

@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::StorageError;
 
 use super::{Damage, Segment, Trust, TrustEvent};
 use crate::error::{IoResultExt, corrupt, into_fatal};

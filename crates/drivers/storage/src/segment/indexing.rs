@@ -1,7 +1,7 @@
 //! Maintains a segment's indexes on append, recovery and truncation.
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::StorageError;
 
 use super::{BatchInfo, Newest, Segment, SegmentState};
 use crate::error::{IoResultExt, into_fatal};

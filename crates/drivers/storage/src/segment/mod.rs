@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use ottla_common::log::{LogConfig, PendingBatch, StorageError};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::{LogConfig, PendingBatch, StorageError};
 use parking_lot::Mutex;
 
 pub(crate) use self::cursor::BatchCursor;

@@ -3,9 +3,9 @@
 //! The time index has no checksum. If a truncated or zeroed index were trusted, retention could delete recent data and
 //! lookups could skip matching records.
 
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use super::{BatchCursor, BatchInfo, Segment, TrustEvent};
 use crate::index::TimeEntry;

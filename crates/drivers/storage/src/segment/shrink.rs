@@ -2,8 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use super::{Segment, Step};
 use crate::error::ignore_full_disk;

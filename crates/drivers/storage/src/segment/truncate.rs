@@ -2,8 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use super::{BatchCursor, BatchInfo, Newest, Segment, SegmentState, TrustEvent};
 use crate::error::{IoResultExt, into_fatal};

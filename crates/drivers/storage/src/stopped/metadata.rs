@@ -3,8 +3,8 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::StoredMetadata;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Uuid};
+use ottla_storage_api::log::StoredMetadata;
 
 use super::{OpenOptions, StoppedLogs, StoredSegment};
 use crate::Disk;

@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::symlink;
 
-use ottla_common::log::{LogId, StorageErrorKind};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::StorageErrorKind;
 
 use crate::support::*;
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_common::log::{
-    CleanReport, CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError,
-    StorageErrorKind, Verification,
-};
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch, RecordHeader, RecordIter, batches};
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
+use ottla_storage_api::log::{
+    CleanReport, CleanerStats, CleanupPolicy, LogClean, LogConfig, LogRead, OffsetQuery, StorageError,
+    StorageErrorKind, Verification,
+};
 
 use crate::support::*;
 
@@ -245,7 +245,7 @@ fn random_histories_retain_the_latest_record_per_key(harness: &Harness) {
 }
 
 /// Builds a batch with one record.
-fn single_record(base: i64, key: &str, value: Option<&str>) -> ottla_common::log::PendingBatch {
+fn single_record(base: i64, key: &str, value: Option<&str>) -> ottla_storage_api::log::PendingBatch {
     let mut builder = BatchBuilder::new();
     let value = value.map(str::as_bytes);
     builder.push(&NewRecord { timestamp: Timestamp::new(base), key: Some(key.as_bytes()), value, headers: &[] });

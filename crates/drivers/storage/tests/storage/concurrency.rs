@@ -7,11 +7,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ottla_common::log::{CleanupPolicy, DiskReport, LogConfig, LogRead, OffsetQuery, Verification};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::{
     CrashKind, Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, JournalConfig, LogManager, MemDisk,
 };
+use ottla_storage_api::log::{CleanupPolicy, DiskReport, LogConfig, LogRead, OffsetQuery, Verification};
 
 use crate::support::*;
 

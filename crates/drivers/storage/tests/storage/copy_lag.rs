@@ -1,8 +1,8 @@
 //! When `remote.copy.lag.ms` holds back the upload of a closed segment (KIP-1241).
 
-use ottla_common::log::{DiskJob, DiskReport, LogConfig, Ticket, Tiering, UploadQuery};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::MemDisk;
+use ottla_storage_api::log::{DiskJob, DiskReport, LogConfig, Ticket, Tiering, UploadQuery};
 
 use crate::support::*;
 

@@ -3,10 +3,10 @@
 
 use std::io::IoSlice;
 
-use ottla_common::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind, Verification};
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchBuilder, BatchError, BatchView, ProducerBatch, batches};
 use ottla_storage::{FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind, Verification};
 
 use crate::support::*;
 

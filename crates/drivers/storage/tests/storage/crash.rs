@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ottla_common::log::{LogConfig, LogId, StorageError};
-use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, Timestamp, Uuid};
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
+use ottla_storage_api::log::{LogConfig, StorageError};
 
 use crate::support::*;
 

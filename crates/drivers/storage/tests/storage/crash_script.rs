@@ -1,9 +1,9 @@
 //! Simulates a process crash or power loss after every disk mutation, and checks that the log recovers and accepts
 //! appends.
 
-use ottla_common::log::{LogConfig, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{LogConfig, StorageError};
 
 use crate::support::*;
 

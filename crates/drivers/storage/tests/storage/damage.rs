@@ -7,14 +7,14 @@ mod search;
 use std::io::IoSlice;
 use std::path::Path;
 
-use ottla_common::log::{
-    CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, PendingBatch, StorageErrorKind,
-};
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, MemDisk, Operation};
+use ottla_storage_api::log::{
+    CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, PendingBatch, StorageErrorKind,
+};
 
 use self::fixture::{END, Harm, Moment, Replica, Topic};
 use crate::support::*;

@@ -1,8 +1,8 @@
 //! The producer state and leader epoch cache that a log shares with the engine.
 
-use ottla_common::log::{DerivedState, DiskJob, DiskReport, LogConfig, PendingBatch, ProducerExpiration};
 use ottla_protocol::ids::{LeaderEpoch, ProducerId, Timestamp};
 use ottla_protocol::records::TransactionResult;
+use ottla_storage_api::log::{DerivedState, DiskJob, DiskReport, LogConfig, PendingBatch, ProducerExpiration};
 
 use crate::support::*;
 

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::{
-    LogConfig, LogId, LogMove, LogRead, LogState, MoveStep, PendingBatch, ProducerState, StorageErrorKind, Verification,
-};
-use ottla_protocol::ids::{LeaderEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, Compression, NewRecord, ProducerBatch, RecordIter, Records, TransactionResult, batches,
 };
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, JournalConfig, LogManager, LogManagerConfig, MemDisk};
+use ottla_storage_api::log::{
+    LogConfig, LogMove, LogRead, LogState, MoveStep, PendingBatch, ProducerState, StorageErrorKind, Verification,
+};
 
 use crate::clean::{CRASH_KINDS, compacted};
 use crate::support::*;

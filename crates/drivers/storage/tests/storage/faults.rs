@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use ottla_common::log::{LogConfig, LogId, LogOpen, LogRead, LogWrite, StorageErrorKind, Verification};
-use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, Timestamp, Uuid};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
+use ottla_storage_api::log::{LogConfig, LogOpen, LogRead, LogWrite, StorageErrorKind, Verification};
 
 use crate::support::*;
 

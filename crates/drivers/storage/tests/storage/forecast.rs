@@ -1,11 +1,12 @@
 //! The forecast of retention agrees with what retention then does.
 
-use ottla_common::log::{
-    BytesBelow, DiskJob, DiskReport, Forecast, ForecastQuery, LogConfig, LogWrite, PendingBatch, RemoteExtent, Ticket,
-};
-use ottla_common::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
+use ottla_extension::forecast::{BytesBelow, Forecast};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::LogManager;
+use ottla_storage_api::log::{
+    DiskJob, DiskReport, ForecastQuery, LogConfig, LogWrite, PendingBatch, RemoteExtent, Ticket,
+};
+use ottla_storage_api::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 

@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use ottla_common::log::{LogConfig, LogState, PendingBatch, StorageErrorKind};
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, MemDisk, Operation};
+use ottla_storage_api::log::{LogConfig, LogState, PendingBatch, StorageErrorKind};
 
 use crate::faults::two_log_dirs;
 use crate::support::*;

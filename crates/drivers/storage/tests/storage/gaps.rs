@@ -2,8 +2,8 @@
 
 use std::io::IoSlice;
 
-use ottla_common::log::{CleanupPolicy, LogConfig};
 use ottla_storage::{CrashKind, Disk as _, FileMode, MemDisk};
+use ottla_storage_api::log::{CleanupPolicy, LogConfig};
 
 use crate::support::*;
 

@@ -5,12 +5,12 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use ottla_common::log::{CleanupPolicy, LogConfig, LogId, LogScrub, LogSearch, LogState, OffsetQuery};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, NewRecord, batches};
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{Disk as _, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{CleanupPolicy, LogConfig, LogScrub, LogSearch, LogState, OffsetQuery};
 
 use crate::kafka_log_dir::{content, copy_testdata};
 use crate::support::*;

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
-use ottla_protocol::ids::{PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, PartitionId, Timestamp};
 use ottla_storage::{CrashKind, Disk, FaultPlan, FileMode, LogManager, MemDisk, Operation};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogRead, Ticket, Verification};
 
 use crate::support::*;
 

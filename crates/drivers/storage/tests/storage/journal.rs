@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use ottla_common::log::{FlushScope, LogConfig, LogId, LogRead, StorageErrorKind, Verification};
-use ottla_protocol::ids::{PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, Timestamp, Uuid};
 use ottla_protocol::records::Records;
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, JournalConfig, MemDisk, Operation};
+use ottla_storage_api::log::{FlushScope, LogConfig, LogRead, StorageErrorKind, Verification};
 
 use crate::support::*;
 
@@ -114,7 +114,7 @@ on_both_disks!(
 #[test]
 fn recreated_topic_gets_no_records_of_the_deleted_topic() {
     let recreated = LogId { topic_id: Uuid::from_u128(78), partition: PartitionId::new(0) };
-    let run_workload = |disk: &MemDisk, deleted: &mut bool| -> Result<(), ottla_common::log::StorageError> {
+    let run_workload = |disk: &MemDisk, deleted: &mut bool| -> Result<(), ottla_storage_api::log::StorageError> {
         let Ok(node) = Harness::on(disk).journaled_if(true).try_start_on(&["d0"]) else { return Ok(()) };
         // The first append triggers the journal's creation.
         let first = LogId { topic_id: Uuid::from_u128(79), partition: PartitionId::new(0) };

@@ -3,9 +3,9 @@
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::{LogConfig, LogId, LogRead, LogSearch, LogState, OffsetQuery, Verification};
-use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId, Timestamp, Uuid};
 use ottla_storage::{Disk, FileMode, LogManager, MemDisk, RealDisk};
+use ottla_storage_api::log::{LogConfig, LogRead, LogSearch, LogState, OffsetQuery, Verification};
 
 use crate::support::*;
 
@@ -86,7 +86,7 @@ fn check(node: &LogManager, state: &LogState) {
     };
     // Apache Kafka's index has no checksum, so it is used only once the batches have confirmed it.
     node.read(&read).unwrap();
-    let job = ottla_common::log::LogScrub { now: Timestamp::new(0), max_bytes: 0, interval_ms: 0 };
+    let job = ottla_storage_api::log::LogScrub { now: Timestamp::new(0), max_bytes: 0, interval_ms: 0 };
     assert_eq!(node.scrub(&job).unwrap().rebuilt, None);
     let aborted = node.read(&read).unwrap().aborted;
     assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [at(30), at(37)]);
@@ -165,7 +165,7 @@ fn rewritten_log_matches_kafka_byte_for_byte() {
         let loaded = old.load_records(log(), next, 1).unwrap();
         next = ottla_protocol::records::batches(&loaded).last().unwrap().unwrap().header().next_offset();
         let batch = pending(bases(&loaded)[0], 0, loaded);
-        let write = ottla_common::log::LogWrite::new(log(), vec![batch], Timestamp::new(0));
+        let write = ottla_storage_api::log::LogWrite::new(log(), vec![batch], Timestamp::new(0));
         node.append(&write).unwrap();
     }
     node.update_high_watermark(log(), at(42));

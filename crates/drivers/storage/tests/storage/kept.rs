@@ -3,9 +3,9 @@
 use std::io::IoSlice;
 use std::path::PathBuf;
 
-use ottla_common::log::DeletedLog;
 use ottla_protocol::records::crc32c;
 use ottla_storage::FileMode;
+use ottla_storage_api::log::DeletedLog;
 use serde_json::{Value, json};
 
 use crate::support::{Harness, LOG, config, open};

@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use ottla_common::log::{LogId, LogOpen, StorageErrorKind};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage::{FaultPlan, LogManager, LogManagerConfig, MemDisk, Operation};
+use ottla_storage_api::log::{LogOpen, StorageErrorKind};
 
 use crate::support::*;
 

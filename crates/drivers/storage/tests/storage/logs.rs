@@ -1,12 +1,12 @@
 //! Log behaviour in the absence of disk faults.
 
-use ottla_common::log::{
-    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, SequenceCheck,
-    StorageErrorKind, StrayId, StrayPart, Verification,
-};
-use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
+use ottla_storage_api::log::{
+    CleanupPolicy, LogConfig, LogOpen, LogRead, OffsetQuery, RemovalReason, RetentionLimits, SequenceCheck,
+    StorageErrorKind, StrayId, StrayPart, Verification,
+};
 use std::io::IoSlice;
 use std::sync::Arc;
 
@@ -625,7 +625,8 @@ fn quorum_state_and_latest_snapshot_survive_restart(harness: &Harness) {
     node.write_quorum_state(b"{\"first\":1}").unwrap();
     node.write_quorum_state(b"{\"second\":2}").unwrap();
     let write = |node: &ottla_storage::LogManager, base: i64| {
-        let write = ottla_common::log::LogWrite::new(LogId::METADATA, vec![batch(base, &[1, 2])], Timestamp::new(1));
+        let write =
+            ottla_storage_api::log::LogWrite::new(LogId::METADATA, vec![batch(base, &[1, 2])], Timestamp::new(1));
         node.append(&write).unwrap();
     };
     for n in 0..30 {
@@ -681,8 +682,8 @@ fn producer_state_survives_restart(harness: &Harness) {
     for n in 0..20 {
         append(&node, vec![batch(n)]).unwrap();
     }
-    let last = |state: &ottla_common::log::LogState| {
-        let last = |(id, state): (ProducerId, &ottla_common::log::ProducerState)| {
+    let last = |state: &ottla_storage_api::log::LogState| {
+        let last = |(id, state): (ProducerId, &ottla_storage_api::log::ProducerState)| {
             let last = state.batches.last().unwrap();
             (id.get(), last.last_sequence.get(), last.last_offset.get())
         };
@@ -710,7 +711,7 @@ fn segments_roll_after_segment_ms(harness: &Harness) {
     let node = harness.start();
     open(&node, LogConfig { segment_ms: 1000, ..config() });
     let rolled = |base: i64, timestamp: i64, now: i64| {
-        let write = ottla_common::log::LogWrite::new(LOG, vec![batch(base, &[timestamp])], Timestamp::new(now));
+        let write = ottla_storage_api::log::LogWrite::new(LOG, vec![batch(base, &[timestamp])], Timestamp::new(now));
         node.append(&write).unwrap().rolled
     };
     assert!(!rolled(0, 5000, 0));

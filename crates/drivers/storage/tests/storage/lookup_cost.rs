@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use ottla_common::log::{LogConfig, OffsetQuery};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::{LogManager, MemDisk};
+use ottla_storage_api::log::{LogConfig, OffsetQuery};
 
 use crate::support::*;
 

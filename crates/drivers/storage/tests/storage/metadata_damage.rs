@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, LogOpen, LogWrite, MetadataDamage, MetadataLoss, MetadataRebuild};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{LogOpen, LogWrite, MetadataDamage, MetadataLoss, MetadataRebuild};
 
 use crate::support::{Harness, at, bases, batch, open_request, pending, small_config, snapshot};
 

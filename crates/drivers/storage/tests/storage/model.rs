@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_common::log::{LogConfig, OffsetQuery, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::Compression;
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
+use ottla_storage_api::log::{LogConfig, OffsetQuery, StorageError, StorageErrorKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 

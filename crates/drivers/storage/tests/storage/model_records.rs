@@ -5,13 +5,13 @@ mod truncation;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    CleanupPolicy, EpochCache, LogConfig, LogRead, LogState, OffsetQuery, PendingBatch, ProducerTable, StorageError,
-    StorageErrorKind, TimestampAndOffset, Verification,
-};
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchView, Compression, ProducerBatch, patch, rebuild_batch};
 use ottla_storage::{CrashKind, Disk, FaultPlan, LogManager, MemDisk};
+use ottla_storage_api::log::{
+    CleanupPolicy, EpochCache, LogConfig, LogRead, LogState, OffsetQuery, PendingBatch, ProducerTable, StorageError,
+    StorageErrorKind, TimestampAndOffset, Verification,
+};
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
 
@@ -448,7 +448,7 @@ impl Model {
         }
         for (id, found) in found.iter() {
             let Some(expected) = table.get(id) else { panic!("producer {id} has no batches in the model: {found:?}") };
-            let last = |state: &ottla_common::log::ProducerState| {
+            let last = |state: &ottla_storage_api::log::ProducerState| {
                 let batch = state.batches.last();
                 let position = batch.map(|it| (it.last_sequence, it.last_offset, it.offset_delta));
 

@@ -3,14 +3,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
-use ottla_common::log::{
-    AbortedTransaction, CleanupPolicy, LogConfig, LogId, LogMove, LogOpen, LogRead, LogRepair, LogScrub, LogState,
-    LogWrite, MoveReport, MoveStep, Omissions, PendingBatch, StorageError, StorageErrorKind, Verification,
-};
-use ottla_protocol::ids::{ProducerId, Timestamp, Uuid};
+use ottla_extension::omissions::Omissions;
+use ottla_protocol::ids::{LogId, ProducerId, Timestamp, Uuid};
 use ottla_protocol::records::BatchBuilder;
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
+use ottla_storage_api::log::{
+    AbortedTransaction, CleanupPolicy, LogConfig, LogMove, LogOpen, LogRead, LogRepair, LogScrub, LogState, LogWrite,
+    MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind, Verification,
+};
 
 use crate::support::*;
 

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogRead, Ticket, Verification};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::records::Records;
 use ottla_storage::{FileLimits, JournalConfig, LogManager, LogManagerConfig, OpenFiles};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogRead, Ticket, Verification};
 
 use crate::support::*;
 

@@ -2,9 +2,9 @@
 
 use std::io::IoSliceMut;
 
-use ottla_common::log::{LogConfig, LogRead, Verification};
 use ottla_protocol::records::Records;
 use ottla_storage::{FileSlice, JournalConfig};
+use ottla_storage_api::log::{LogConfig, LogRead, Verification};
 use rustix::io::{Errno, ReadWriteFlags, preadv2};
 
 use crate::support::*;

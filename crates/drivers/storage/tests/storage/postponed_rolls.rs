@@ -1,9 +1,9 @@
 //! While memory is short, logs write larger segments, and still delete their records on time.
 
-use ottla_common::log::{CleanupPolicy, LogConfig, LogWrite, RetentionLimits};
-use ottla_common::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::LogManager;
+use ottla_storage_api::log::{CleanupPolicy, LogConfig, LogWrite, RetentionLimits};
+use ottla_storage_api::memory::{PoolLimits, SEGMENT_BYTES, StateKind};
 
 use crate::support::*;
 

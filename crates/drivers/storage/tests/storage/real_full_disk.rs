@@ -4,9 +4,9 @@ use std::io::IoSlice;
 use std::path::PathBuf;
 use std::process::Command;
 
-use ottla_common::log::{LogConfig, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::FileMode;
+use ottla_storage_api::log::{LogConfig, StorageErrorKind};
 
 use crate::support::*;
 

@@ -3,11 +3,10 @@
 
 use std::io::IoSlice;
 
-use ottla_common::log::{
-    CleanupPolicy, LogClean, LogConfig, LogId, LogOpen, OFFSETS_TOPIC, SHARE_STATE_TOPIC, StorageErrorKind,
-};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
+use ottla_protocol::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 use ottla_storage::{FaultPlan, FileMode, LogManager, LogManagerConfig, MemDisk};
+use ottla_storage_api::log::{CleanupPolicy, LogClean, LogConfig, LogOpen, StorageErrorKind};
 
 use crate::support::*;
 

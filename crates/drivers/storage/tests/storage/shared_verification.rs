@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use ottla_common::log::{
+use ottla_storage::{LogManager, MemDisk};
+use ottla_storage_api::log::{
     DiskJob, DiskReport, LogConfig, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification,
 };
-use ottla_storage::{LogManager, MemDisk};
 
 use crate::support::*;
 

@@ -1,9 +1,9 @@
 //! The appends of many logs share the journal's writes and fsyncs, without weakening what a report promises.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, DiskReport, LogConfig, LogId, LogWrite, StorageErrorKind};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, JournalConfig, LogManager, LogManagerConfig, MemDisk, Operation};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogConfig, LogWrite, StorageErrorKind};
 
 use crate::support::*;
 

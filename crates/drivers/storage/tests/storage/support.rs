@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use ottla_common::log::{
-    AppendReport, LogClean, LogConfig, LogId, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery,
-    PendingBatch, StorageError, TimestampAndOffset, Verification,
-};
 use ottla_protocol::ids::{
-    LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
+    LeaderEpoch, LogId, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, Compression, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult,
     batches, end_txn_batch,
 };
 use ottla_storage::{Disk, FileSlice, JournalConfig, LogManager, LogManagerConfig, MemDisk, RealDisk, StartError};
+use ottla_storage_api::log::{
+    AppendReport, LogClean, LogConfig, LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch,
+    StorageError, TimestampAndOffset, Verification,
+};
 
 /// A disk and a root directory on which a test starts nodes.
 pub(crate) struct Harness {

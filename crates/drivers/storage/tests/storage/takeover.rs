@@ -4,9 +4,9 @@
 use std::io::IoSlice;
 use std::path::Path;
 
-use ottla_common::log::{LogId, StoredMetadata};
-use ottla_protocol::ids::Timestamp;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_storage::{FileMode, LogManager, LogManagerConfig, StartError, inspect_takeover};
+use ottla_storage_api::log::StoredMetadata;
 
 use crate::kafka_log_dir::{self, content, kafka_log_dir};
 use crate::support::*;

@@ -3,9 +3,9 @@
 use std::io::IoSlice;
 use std::path::Path;
 
-use ottla_common::log::{LogConfig, OffsetQuery, StorageErrorKind};
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::{Disk, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{LogConfig, OffsetQuery, StorageErrorKind};
 
 use crate::support::*;
 

@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError, Verification,
-};
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{
     BatchBuilder, BatchView, ControlType, EndTxn, NewRecord, ProducerBatch, TransactionResult, batches, end_txn_batch,
 };
 use ottla_storage::{CrashKind, Disk, LogManager, MemDisk};
+use ottla_storage_api::log::{
+    CleanReport, LogClean, LogConfig, LogRead, LogState, PendingBatch, ProducerExpiration, StorageError, Verification,
+};
 
 use crate::clean::compacted;
 use crate::support::*;

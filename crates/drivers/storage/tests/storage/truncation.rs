@@ -1,12 +1,12 @@
 //! Truncation to an offset, and full truncation.
 
-use ottla_common::log::{
-    AbortedTransaction, AppendedBatch, CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogRead, LogState,
-    OffsetQuery, PendingBatch, StorageErrorKind, TimestampAndOffset, Verification,
-};
-use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, ProducerId, Timestamp};
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{FaultPlan, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{
+    AbortedTransaction, AppendedBatch, CleanupPolicy, DiskJob, DiskReport, LogConfig, LogRead, LogState, OffsetQuery,
+    PendingBatch, StorageErrorKind, TimestampAndOffset, Verification,
+};
 
 use crate::support::*;
 
@@ -70,7 +70,7 @@ struct Observed {
 fn observe(node: &LogManager) -> Observed {
     let state = open(node, small_config());
     let end = state.log_end_offset;
-    let summary = |(id, state): (ProducerId, &ottla_common::log::ProducerState)| {
+    let summary = |(id, state): (ProducerId, &ottla_storage_api::log::ProducerState)| {
         let last = state.batches.last().copied();
         (id, last, state.current_txn_first_offset, state.coordinator_epoch, state.last_timestamp)
     };

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{ErrorCode, TopicPartition};
-use ottla_common::extension::share::PROGRESS_GROUP_SUFFIX;
+use ottla_extension::share::PROGRESS_GROUP_SUFFIX;
 use ottla_operations::groups::{self, describe_each};
 use ottla_operations::seek::{Selection, default_partitions};
 

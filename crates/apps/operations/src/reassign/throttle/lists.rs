@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::ConfigResource;
-use ottla_common::config::{broker, topic};
+use ottla_config::{broker, topic};
 
 use crate::reassign::Move;
 

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
-use ottla_common::balancer::MOVING_PARTITIONS;
+use ottla_config::balancer::MOVING_PARTITIONS;
 
 use self::lists::{Changes, Lists, Side, rate_changes};
 use super::Move;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::thread;
 
-use ottla_common::random::split_mix;
+use ottla_random::split_mix;
 
 use crate::failures::closed_port;
 use crate::testkit::{Cluster, exit, proxy, wait_until};

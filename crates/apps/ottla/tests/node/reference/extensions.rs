@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use ottla_common::config::{Owner, Scope};
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::report::{self, ReportKind};
-use ottla_common::extension::tags::{TAGS, TagDefinition};
+use ottla_config::{Owner, Scope};
 use ottla_engine::api::AuthorizeReport;
 use ottla_engine::config::{broker, topic};
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::report::{self, ReportKind};
+use ottla_extension::tags::{TAGS, TagDefinition};
 use schemars::SchemaGenerator;
 use serde_json::Value;
 

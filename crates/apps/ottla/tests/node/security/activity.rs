@@ -1,7 +1,7 @@
 //! Who may see which clients and events.
 
 use ottla_access::acl::{CLUSTER_NAME, Operation, Permission, ResourceType};
-use ottla_common::extension::report::ReportKind;
+use ottla_extension::report::ReportKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::DescribeClusterRequest;
 

@@ -3,7 +3,7 @@
 use std::io::Read as _;
 
 use ottla_access::acl::{Operation, Permission, ResourceType};
-use ottla_common::extension::report::{DenialsRequest, RebalancesRequest, Report as _, SharePartitionsRequest};
+use ottla_extension::report::{DenialsRequest, RebalancesRequest, Report as _, SharePartitionsRequest};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
 use ottla_protocol::messages::share_fetch_request::FetchTopic;

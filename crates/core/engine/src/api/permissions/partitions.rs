@@ -1,13 +1,13 @@
 //! Permissions of the APIs that read and write partitions.
 
 use ottla_access::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
-use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     DeleteRecordsRequest, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest,
     ProduceRequest, ShareAcknowledgeRequest, ShareFetchRequest,
 };
 use ottla_protocol::records::parse_header;
+use ottla_storage_api::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::lists::each;
 use super::{Authorize, Check, Verdict};

@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::Operation::{ClusterAction, Describe, DescribeConfigs};
 use ottla_access::acl::{Acls, Action, Authorizer, CLUSTER_NAME, Operation, ResourceType};
-use ottla_common::extension::clients::{Client, ClientError};
-use ottla_common::extension::event::{Id, Record};
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::remote::Remnant;
-use ottla_common::extension::report::{
+use ottla_extension::clients::{Client, ClientError};
+use ottla_extension::event::{Id, Record};
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::remote::Remnant;
+use ottla_extension::report::{
     BackupStatusRequest, CallerRequest, ClientsRequest, DenialsRequest, EventsRequest, ProblemsRequest,
     RebalancesRequest, Report, SharePartitionsRequest, StoreEventsRequest, TieredSizesRequest, TrafficRequest,
 };

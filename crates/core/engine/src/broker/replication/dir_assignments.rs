@@ -4,9 +4,8 @@
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::tags::MIN_REMAINING_ISR_TAG;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
+use ottla_extension::tags::MIN_REMAINING_ISR_TAG;
+use ottla_protocol::ids::{LogId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
 use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 

@@ -6,10 +6,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::tags::LOSS_REPORT_TAG;
-use ottla_common::log::LogId;
+use ottla_extension::tags::LOSS_REPORT_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId, PartitionEpoch, PartitionId};
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use ottla_protocol::messages::alter_partition_response;
 use ottla_protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};

@@ -3,9 +3,8 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::ProducerIdAndEpoch;
+use ottla_protocol::ids::{LogId, ProducerIdAndEpoch};
 use ottla_protocol::messages::write_txn_markers_request::WritableTxnMarker;
 use ottla_protocol::messages::write_txn_markers_response::{WritableTxnMarkerResult, WritableTxnMarkerTopicResult};
 use ottla_protocol::messages::{ResponseBody, WriteTxnMarkersRequest, WriteTxnMarkersResponse};

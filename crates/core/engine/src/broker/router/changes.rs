@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::slice;
 
-use ottla_common::log::{DiskJob, LogId};
-use ottla_protocol::ids::{NodeId, TopicId};
+use ottla_protocol::ids::{LogId, NodeId, TopicId};
+use ottla_storage_api::log::DiskJob;
 
 use super::Broker;
 use super::deletions::Removal;

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, ScrubReport, StorageError, StorageErrorKind};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{ScrubReport, StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::broker::storage::repairs::{Finding, report_damage};

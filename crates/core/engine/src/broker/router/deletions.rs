@@ -4,7 +4,8 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{DeletedLog, DiskJob, LogId};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{DeletedLog, DiskJob};
 
 use super::Broker;
 use crate::context::Context;

@@ -1,7 +1,8 @@
 //! Routes the inputs of held retention.
 
-use ottla_common::log::{LogDirUsage, LogId};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::LogDirUsage;
 
 use super::Broker;
 use crate::broker::storage::retention::apply_to_all;

@@ -20,8 +20,8 @@ mod updates;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
+use ottla_storage_api::log::DiskJob;
 
 use super::heartbeats::Heartbeats;
 use super::lifecycle::Lifecycle;

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogDirUsage, LogId, MoveReport, StorageError, Ticket};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{LogDirUsage, MoveReport, StorageError, Ticket};
 
 use super::Broker;
 use crate::context::Context;

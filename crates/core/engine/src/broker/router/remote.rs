@@ -3,10 +3,10 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskReport, LogRead, LogSearch, StorageError, StorageErrorKind};
-use ottla_common::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::log::{DiskReport, LogRead, LogSearch, StorageError, StorageErrorKind};
+use ottla_storage_api::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 
 use super::Broker;
 use crate::broker::shared::BrokerState;

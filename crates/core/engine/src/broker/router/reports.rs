@@ -2,13 +2,12 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{
-    AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogState, RemovedSegments, StorageError, StorageErrorKind,
-    Ticket,
-};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
 use ottla_protocol::records::{CheckedRecords, ValidationError};
+use ottla_storage_api::log::{
+    AppendReport, DiskJob, DiskReport, FlushReport, LogState, RemovedSegments, StorageError, StorageErrorKind, Ticket,
+};
 
 use super::Broker;
 use crate::broker::storage::retention;

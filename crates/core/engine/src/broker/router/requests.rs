@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::{
     CreateTopicsRequest, FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
 };

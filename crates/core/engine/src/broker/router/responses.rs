@@ -3,8 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{LogId, PartitionId};
 use ottla_protocol::messages::{AssignReplicasToDirsResponse, ResponseBody};
 
 use super::Broker;

@@ -3,8 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 
 use super::Broker;
 use crate::config::NodeConfig;

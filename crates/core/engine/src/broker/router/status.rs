@@ -5,12 +5,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::iter;
 
-use ottla_common::activity::{Fetching, STALL_THRESHOLD_MS};
-use ottla_common::extension::mirror::MirrorStatus;
-use ottla_common::extension::problem::{NodeProblem, Outlook, ReplicaProblem};
-use ottla_common::log::LogId;
-use ottla_common::memory::StateKind;
-use ottla_protocol::ids::Timestamp;
+use ottla_extension::activity::{Fetching, STALL_THRESHOLD_MS};
+use ottla_extension::mirror::MirrorStatus;
+use ottla_extension::problem::{NodeProblem, Outlook, ReplicaProblem};
+use ottla_protocol::ids::{LogId, Timestamp};
+use ottla_storage_api::memory::StateKind;
 
 use super::Broker;
 use crate::broker::shared::BrokerState;

@@ -4,11 +4,11 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskReport, LogId, LogState};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse, PartitionData, TopicData};
 use ottla_protocol::messages::{AssignReplicasToDirsResponse, RequestBody};
+use ottla_storage_api::log::{DiskReport, LogState};
 
 use super::Broker;
 use crate::config::{NodeConfig, Properties};

@@ -1,7 +1,8 @@
 //! Starts and stops the components as the broker moves through its [`lifecycle`].
 
-use ottla_common::extension::status::BrokerCondition;
-use ottla_common::log::{LogId, StartupScan};
+use ottla_extension::status::BrokerCondition;
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::StartupScan;
 
 use super::Broker;
 use crate::broker::lifecycle;

@@ -3,8 +3,9 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::context::{Context, Timer};

@@ -8,10 +8,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{
-    DiskJob, DiskReport, LogDirUsage, LogId, StorageError, StorageErrorKind, Ticket, is_group_topic,
-};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_protocol::topic_name::is_group_topic;
+use ottla_storage_api::log::{DiskJob, DiskReport, LogDirUsage, StorageError, StorageErrorKind, Ticket};
 
 use crate::config::{NodeConfig, cordoned};
 use crate::context::{Context, Timer};

@@ -5,9 +5,9 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogId, ProducerExpiration};
-use ottla_common::memory::{StateKind, Usage};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{DiskJob, ProducerExpiration};
+use ottla_storage_api::memory::{StateKind, Usage};
 
 use super::holds::Holds;
 use super::log_dirs::LogDirs;

@@ -4,7 +4,7 @@
 //! `ottla.log.scrub.bytes.per.second`, and adds a step as soon as any disk job has met damage. There is one timer for
 //! all logs, so an idle partition costs nothing between passes.
 
-use ottla_common::log::{DiskJob, LogScrub, ScrubReport, StorageError};
+use ottla_storage_api::log::{DiskJob, LogScrub, ScrubReport, StorageError};
 
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};

@@ -6,7 +6,7 @@
 
 use alloc::format;
 
-use ottla_common::log::{StorageError, StorageErrorKind};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use crate::context::Context;
 use crate::replica::Replica;

@@ -5,15 +5,15 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogState};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId, Timestamp};
 use ottla_protocol::messages::{
     DeleteGroupsRequest, HeartbeatRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, OffsetFetchRequest,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogState};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
 use crate::controller::tests::elections::{PREFERRED, elect};

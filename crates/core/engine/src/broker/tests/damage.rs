@@ -3,9 +3,9 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::extension::problem::{NodeProblem, Outlook};
-use ottla_common::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
+use ottla_extension::problem::{NodeProblem, Outlook};
 use ottla_protocol::ids::LeaderEpoch;
+use ottla_storage_api::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
 
 use super::*;
 use crate::interface::peer::Link;

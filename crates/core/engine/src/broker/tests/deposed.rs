@@ -2,9 +2,8 @@
 
 use alloc::vec;
 
-use ottla_common::log::{DiskReport, LogId};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
@@ -12,6 +11,7 @@ use ottla_protocol::messages::{
     AddPartitionsToTxnRequest, InitProducerIdRequest, OffsetCommitRequest, OffsetDeleteRequest, RequestBody,
     ResponseBody,
 };
+use ottla_storage_api::log::DiskReport;
 
 use super::{Fixture, fetch_as, fetch_with_log_start};
 use crate::calls::persister::StateOperation;

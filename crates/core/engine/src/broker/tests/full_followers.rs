@@ -2,10 +2,10 @@
 
 use alloc::vec;
 
-use ottla_common::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
+use ottla_storage_api::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 
 use super::{Fixture, partition_data};
 use crate::metadata::tests::driver::LOG_DIR;

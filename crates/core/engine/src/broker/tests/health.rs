@@ -3,10 +3,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{DiskReport, LogId, StorageError, StorageErrorKind};
-use ottla_protocol::ids::PartitionId;
+use ottla_extension::problem::NodeProblem;
+use ottla_protocol::ids::{LogId, PartitionId};
 use ottla_protocol::messages::DeleteTopicsRequest;
+use ottla_storage_api::log::{DiskReport, StorageError, StorageErrorKind};
 
 use crate::controller::tests::cluster::Cluster;
 use crate::interface::input::Input;

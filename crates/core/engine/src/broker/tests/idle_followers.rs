@@ -2,8 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 use ottla_protocol::messages::{BrokerRegistrationRequest, FetchRequest};
 
 use super::{fetch_as, follower_request, produce};

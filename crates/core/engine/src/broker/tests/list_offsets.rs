@@ -2,12 +2,12 @@
 
 use alloc::vec;
 
-use ottla_common::log::{DiskJob, DiskReport, LogSearch, Ticket, TimestampAndOffset};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ResponseBody};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogSearch, Ticket, TimestampAndOffset};
 
 use super::Fixture;
 use crate::interface::input::RequestId;

@@ -2,13 +2,13 @@
 
 use alloc::vec;
 
-use ottla_common::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 
 use super::{Fixture, fetch_as, partition_data};
 use crate::controller::tests::alter_partition::{proposal, propose};

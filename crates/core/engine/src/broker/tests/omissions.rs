@@ -1,7 +1,8 @@
 //! Followers and repairs that may have missed a tombstone or a marker (ADR 0046).
 
-use ottla_common::extension::tags::OMISSIONS_TAG;
-use ottla_common::log::{DerivedStateWriter, Omissions};
+use ottla_extension::omissions::Omissions;
+use ottla_extension::tags::OMISSIONS_TAG;
+use ottla_storage_api::log::DerivedStateWriter;
 
 use super::damage::batch_at;
 use super::*;

@@ -4,9 +4,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, DiskReport, LogRead, ReadSlice, Ticket, Verification};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{DiskJob, DiskReport, LogRead, ReadSlice, Ticket, Verification};
 
 use super::{Fixture, follower_request};
 

@@ -4,13 +4,13 @@ use alloc::boxed::Box;
 use alloc::vec;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, DiskReport, LogId, StrayId, StrayLog, StrayPart};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::OffsetForLeaderEpochResponse;
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records, parse_header};
+use ottla_storage_api::log::{DiskJob, DiskReport, StrayId, StrayLog, StrayPart};
 
 use super::Fixture;
 use crate::interface::peer::{Call, Link};

@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_common::balancer::MOVING_PARTITIONS;
-use ottla_common::log::{DiskJob, DiskReport, ReadSlice};
+use ottla_config::balancer::MOVING_PARTITIONS;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
+use ottla_storage_api::log::{DiskJob, DiskReport, ReadSlice};
 
 use super::{Fixture, follower_request, partition_data};
 use crate::metadata::tests::driver::alter_config_request;

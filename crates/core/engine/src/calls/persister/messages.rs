@@ -5,9 +5,8 @@ use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId};
 use ottla_protocol::messages::{self as m, RequestBody, ResponseBody};
 
 use super::values::{ShareState, StateOperation, StoredState, batches_from_wire, batches_to_wire};

@@ -11,9 +11,8 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::ids::{LeaderEpoch, LogId};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use self::messages::StateApi;

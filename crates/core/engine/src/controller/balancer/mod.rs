@@ -19,8 +19,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::MOVING_PARTITIONS;
-use ottla_common::extension::balancer::BalancerMode;
+use ottla_config::balancer::MOVING_PARTITIONS;
+use ottla_extension::balancer::BalancerMode;
 use ottla_protocol::messages::{DescribeLogDirsResponse, MetadataRecord};
 
 use self::planning::Snapshot;

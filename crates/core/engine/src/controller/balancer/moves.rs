@@ -7,10 +7,9 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::balancer::{FILLING_BROKERS, MOVING_PARTITIONS, is_excluded};
-use ottla_common::log::LogId;
+use ottla_config::balancer::{FILLING_BROKERS, MOVING_PARTITIONS, is_excluded};
 use ottla_planner::Reason;
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId};
 
 use crate::controller::Controller;
 use crate::controller::reassignments::{cancelled, keeps_complete_replica, reassigned};

@@ -4,11 +4,10 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::tags::WRITE_RATE_TAG;
-use ottla_common::log::LogId;
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::tags::WRITE_RATE_TAG;
 use ottla_planner::{Broker, Disk, Goals, Layout, Mobility, Move, Placement, Reason, Replica, Spread};
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId};
 use ottla_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 
 use super::survey::{Detail, Survey};

@@ -4,9 +4,9 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::extension::balancer::{self, BalancerStatus};
-use ottla_common::extension::status::BrokerCondition;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_extension::balancer::{self, BalancerStatus};
+use ottla_extension::status::BrokerCondition;
 use ottla_protocol::ids::NodeId;
 
 use super::IS_INCLUDED;

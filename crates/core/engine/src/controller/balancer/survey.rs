@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::tags::WANTS_WRITE_RATES_TAG;
+use ottla_extension::tags::WANTS_WRITE_RATES_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 

@@ -7,7 +7,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::balancer::MAINTENANCE_BROKERS;
+use ottla_config::balancer::MAINTENANCE_BROKERS;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;

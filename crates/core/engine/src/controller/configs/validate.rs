@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
-use ottla_common::extension::access::ACCESS_HOLD;
+use ottla_extension::access::ACCESS_HOLD;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 

@@ -24,8 +24,7 @@ mod queries;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId};
 use ottla_protocol::messages::{MetadataRecord, OffsetForLeaderEpochResponse};
 
 use super::Controller;

@@ -8,11 +8,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::tags::COMMITTED_END_TAG;
-use ottla_common::log::LogId;
+use ottla_extension::tags::COMMITTED_END_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId, Offset};
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};

@@ -3,7 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::MIN_REMAINING_ISR_TAG;
+use ottla_extension::tags::MIN_REMAINING_ISR_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{TopicId, Uuid};
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};

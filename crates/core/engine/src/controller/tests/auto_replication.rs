@@ -6,8 +6,8 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::extension::balancer::BalancerMode;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_extension::balancer::BalancerMode;
 use ottla_protocol::messages::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::incremental_alter_configs_request::{

@@ -2,7 +2,7 @@
 
 use alloc::vec;
 
-use ottla_common::extension::loss::{LossCause, PendingLoss};
+use ottla_extension::loss::{LossCause, PendingLoss};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
 use ottla_protocol::messages::{BrokerRegistrationRequest, ElectLeadersRequest, UnregisterBrokerRequest};

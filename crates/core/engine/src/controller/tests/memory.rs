@@ -1,10 +1,10 @@
 //! Budgets in a cluster whose brokers have different memory limits.
 
-use ottla_common::extension::tags::STATE_BYTES_TAG;
-use ottla_common::memory::StateKind;
+use ottla_extension::tags::STATE_BYTES_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::UnregisterBrokerRequest;
 use ottla_protocol::messages::broker_registration_request::Feature;
+use ottla_storage_api::memory::StateKind;
 
 use super::cluster::{Cluster, create_topics_request};
 use crate::metadata::{OTTLA_BROKER, memory_level};

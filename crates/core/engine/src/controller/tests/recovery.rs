@@ -5,7 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::LossCause;
+use ottla_extension::loss::LossCause;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{

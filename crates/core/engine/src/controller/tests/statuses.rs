@@ -3,10 +3,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::balancer::MAINTENANCE_BROKERS;
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::status::BrokerCondition::{self, Full, Stalled, Suspect, Up};
-use ottla_common::extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
+use ottla_config::balancer::MAINTENANCE_BROKERS;
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::status::BrokerCondition::{self, Full, Stalled, Suspect, Up};
+use ottla_extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, ListPartitionReassignmentsRequest};

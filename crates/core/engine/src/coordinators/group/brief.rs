@@ -4,7 +4,7 @@
 
 use core::cell::Cell;
 
-use ottla_common::extension::tags::BRIEF_RESPONSE_TAG;
+use ottla_extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::wire::UnknownTags;
 
 /// The size from which a brief response takes no further group.

@@ -7,7 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::rebalance::Restarts;
+use ottla_extension::rebalance::Restarts;
 use ottla_protocol::ids::{PartitionId, Timestamp};
 
 use super::offsets::TopicNames;

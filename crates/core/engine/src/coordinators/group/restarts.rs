@@ -7,7 +7,7 @@
 use alloc::string::{String, ToString as _};
 use core::net::IpAddr;
 
-use ottla_common::extension::rebalance::Restarts;
+use ottla_extension::rebalance::Restarts;
 
 use super::offsets::TopicNames;
 use crate::primitives::time::Mono;

@@ -7,9 +7,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 
 use super::writes::{BatchOptions, Next};
 use super::{Runtime, Shard, ShardHandle};

@@ -5,8 +5,9 @@ use alloc::string::{String, ToString as _};
 
 use bytes::Bytes;
 use ottla_collections::entry::Entry;
-use ottla_common::log::{DiskJob, LogId, StorageError};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::records::{BatchView, ControlType, RecordIter, TransactionResult, batches};
+use ottla_storage_api::log::{DiskJob, StorageError};
 
 use super::pacer::Pacer;
 use super::runtime::{Loader, PendingRead, Phase, Slot};

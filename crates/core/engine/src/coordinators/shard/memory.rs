@@ -4,8 +4,8 @@
 //! memory pool for each shard that it follows as a loaded one takes on average.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_common::memory::{StateKind, Usage};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::memory::{StateKind, Usage};
 
 use crate::context::Context;
 

@@ -28,9 +28,8 @@ use alloc::string::String;
 use core::fmt::Debug;
 
 use bytes::Bytes;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, ProducerId};
 use ottla_protocol::records::{Compression, TransactionResult};
 use ottla_protocol::wire::EncodeError;
 

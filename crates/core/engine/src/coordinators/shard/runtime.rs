@@ -5,9 +5,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 
 use super::pacer::Pacer;
 use super::writes::WriteQueue;

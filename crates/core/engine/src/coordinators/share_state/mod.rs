@@ -12,9 +12,8 @@ mod shard;
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 
 use crate::api::ShareStateBody;
 use crate::calls::persister::StoredState;

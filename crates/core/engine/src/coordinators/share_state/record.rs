@@ -4,9 +4,8 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::extension::loss::KnownLoss;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use ottla_extension::loss::KnownLoss;
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId, Timestamp};
 use ottla_protocol::messages::{ShareSnapshotKey, ShareSnapshotValue, ShareUpdateKey, ShareUpdateValue};
 use ottla_protocol::share_state::ShareStateRecord;
 use ottla_protocol::wire::EncodeError;

@@ -7,10 +7,9 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::KnownLoss;
-use ottla_common::log::LogId;
+use ottla_extension::loss::KnownLoss;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 
 use super::cleanup::LogUsage;
 use super::record::{Change, Header, State, StateRecord};

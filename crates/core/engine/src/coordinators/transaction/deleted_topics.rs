@@ -5,8 +5,8 @@
 //! The transaction that is open in a deleted log is then its producer's last one with that topic id.
 
 use ottla_collections::OrdMap;
-use ottla_common::remote::LastTransaction;
 use ottla_protocol::ids::{ProducerId, TopicId};
+use ottla_storage_api::remote::LastTransaction;
 
 use super::state::Transaction;
 use crate::metadata::Image;

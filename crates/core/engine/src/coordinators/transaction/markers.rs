@@ -8,9 +8,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, ProducerIdAndEpoch};
+use ottla_protocol::ids::{LeaderEpoch, LogId, ProducerIdAndEpoch};
 use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_protocol::messages::{RequestBody, ResponseBody, WriteTxnMarkersRequest};
 use ottla_protocol::records::TransactionResult;

@@ -3,7 +3,7 @@
 
 use alloc::sync::Arc;
 
-use ottla_common::memory::StateKind;
+use ottla_storage_api::memory::StateKind;
 
 use super::{TransactionCoordinator, Transactions};
 use crate::budget::{Growth, OverBudget};

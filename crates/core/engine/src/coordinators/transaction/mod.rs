@@ -28,9 +28,9 @@ mod tests;
 
 use alloc::vec::Vec;
 
-use ottla_common::memory::StateKind;
-use ottla_common::remote::LastTransaction;
 use ottla_protocol::messages::AddPartitionsToTxnResponse;
+use ottla_storage_api::memory::StateKind;
+use ottla_storage_api::remote::LastTransaction;
 
 use crate::calls::leader_calls::LeaderCalls;
 use crate::context::PartialResponses;

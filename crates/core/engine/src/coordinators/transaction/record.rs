@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_common::extension::tags::TOPIC_IDS_TAG;
+use ottla_extension::tags::TOPIC_IDS_TAG;
 use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
 use ottla_protocol::messages::TransactionLogValue;
 use ottla_protocol::messages::transaction_log_value::PartitionsSchema;

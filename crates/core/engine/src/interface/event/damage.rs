@@ -3,7 +3,7 @@
 use alloc::string::String;
 use core::ops::Range;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::field::FieldValue;

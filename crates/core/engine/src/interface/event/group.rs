@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 
 use super::level::Level::{Alarm, Info, Notice};
 use super::offset_expiry::UnreadExpiry;

@@ -4,12 +4,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::extension::event::names::*;
-use ottla_common::extension::problem::Stall;
-use ottla_common::log::RemovalReason;
-use ottla_common::memory::StateKind;
+use ottla_extension::event::names::*;
+use ottla_extension::problem::Stall;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, PartitionName, ProducerId, Uuid};
+use ottla_storage_api::log::RemovalReason;
+use ottla_storage_api::memory::StateKind;
 
 use super::damage::DamageChange;
 use super::field::IfSome;

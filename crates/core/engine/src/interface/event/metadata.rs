@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::Acl;
 use ottla_access::scram::ScramMechanism;
-use ottla_common::config::broker::MIN_INSYNC_REPLICAS;
-use ottla_common::extension::event::names::*;
+use ottla_config::broker::MIN_INSYNC_REPLICAS;
+use ottla_extension::event::names::*;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 

@@ -52,7 +52,7 @@ pub(crate) use modern_group::epoch_trigger;
 pub use moves::MoveChange;
 pub use offset_expiry::{OffsetExpiryReason, UnreadExpiry};
 pub use operation::ControllerOperation;
-pub use ottla_common::extension::problem::{Stall, StallKind};
+pub use ottla_extension::problem::{Stall, StallKind};
 pub use ottla_protocol::ids::PartitionName;
 pub use poll_timeout::PollTimeout;
 pub use remote::RemoteChange;

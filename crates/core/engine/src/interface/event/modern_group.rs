@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 
 use super::level::Level::{Alarm, Info};
 use super::table::events;

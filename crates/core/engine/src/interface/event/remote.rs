@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use core::ops::Range;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 use ottla_protocol::ids::Offset;
 
 use super::level::Level::{Alarm, Info, Notice};

@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 

@@ -1,6 +1,6 @@
 //! What a node does about the stalls that it detects (ADR 0032).
 
-use ottla_common::extension::problem::StallKind;
+use ottla_extension::problem::StallKind;
 
 /// Describes what the node does about the stall.
 pub(super) const fn action(kind: StallKind, has_failover: bool) -> &'static str {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::extension::event::names::*;
+use ottla_extension::event::names::*;
 use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::transaction::TransactionState;
 

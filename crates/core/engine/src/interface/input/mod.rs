@@ -11,11 +11,11 @@ use core::net::IpAddr;
 
 use bytes::Bytes;
 use ottla_access::Principal;
-use ottla_common::log::{DiskReport, StartupScan, Ticket};
-use ottla_common::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{CheckedRecords, PrecheckedBatch, ValidationError};
 use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::log::{DiskReport, StartupScan, Ticket};
+use ottla_storage_api::remote::{MetadataBackup, RemoteReport};
 
 pub use self::peer_response::VerifiedResponse;
 pub use self::planned_moves::PlannedMoves;

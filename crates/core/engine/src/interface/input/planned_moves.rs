@@ -4,9 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
 use ottla_planner::Reason;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 
 /// A plan of the balancer. It is opaque to the driver.
 #[derive(Debug, Clone)]

@@ -4,7 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::mirror::{Access, MirrorId};
+use ottla_extension::mirror::{Access, MirrorId};
 use ottla_protocol::ids::NodeId;
 
 use crate::config::topic::restore::{ANY_TOPIC, MIRROR_ACCESS, MIRROR_GENERATION, MIRROR_SOURCE_TOPICS, RESTORE_ID};

@@ -18,10 +18,9 @@ mod topics;
 use alloc::string::String;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_planner::PartitionState;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset};
 use ottla_protocol::messages::RegisterControllerRecord;
 
 pub use broker::{Broker, Endpoint};

@@ -2,13 +2,13 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::Losses;
-use ottla_common::extension::tags::CHOSEN_FACTOR_TAG;
-use ottla_common::health::Replication;
-use ottla_common::log::LOST_DIRECTORY;
+use ottla_config::replication::Replication;
+use ottla_extension::loss::Losses;
+use ottla_extension::tags::CHOSEN_FACTOR_TAG;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 use ottla_protocol::wire::UnknownTags;
+use ottla_storage_api::log::LOST_DIRECTORY;
 
 /// The wire value for a partition without a leader.
 pub(crate) const NO_LEADER: i32 = -1;

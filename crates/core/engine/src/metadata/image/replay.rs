@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use ottla_common::extension::access::ACCESS_HOLD;
+use ottla_extension::access::ACCESS_HOLD;
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
 use ottla_protocol::messages::{
     BrokerRegistrationChangeRecord, ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,

@@ -8,7 +8,7 @@ use ottla_access::acl::{Acl, Acls, Operation, PatternType, Permission, ResourceT
 use ottla_access::quota::{QuotaEntity, Quotas};
 use ottla_access::scram::{ScramCredential, ScramMechanism};
 use ottla_collections::OrdMap;
-use ottla_common::extension::access::ACCESS_HOLD;
+use ottla_extension::access::ACCESS_HOLD;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::client_quota_record::EntityData;
 use ottla_protocol::messages::{

@@ -4,7 +4,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use ottla_protocol::messages::incremental_alter_configs_request::{
@@ -12,6 +11,7 @@ use ottla_protocol::messages::incremental_alter_configs_request::{
 };
 use ottla_protocol::messages::list_config_resources_request::ListConfigResourcesRequest;
 use ottla_protocol::messages::{AlterConfigsRequest, ResponseBody, alter_configs_request};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{Node, encodes};
 use super::lifecycle::create;

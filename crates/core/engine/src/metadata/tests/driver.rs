@@ -9,15 +9,15 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    AppendReport, CleanReport, DiskJob, DiskReport, FlushReport, LogId, LogState, LogWrite, ScannedFuture, StartupScan,
-    StorageError, StorageErrorKind,
-};
-use ottla_protocol::ids::{BrokerEpoch, Offset, Timestamp, TopicId, Uuid};
+use ottla_protocol::ids::{BrokerEpoch, LogId, Offset, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{CheckedRecords, ValidationError, batches, check, check_copies};
 use ottla_protocol::wire::Message;
+use ottla_storage_api::log::{
+    AppendReport, CleanReport, DiskJob, DiskReport, FlushReport, LogState, LogWrite, ScannedFuture, StartupScan,
+    StorageError, StorageErrorKind,
+};
 
 use crate::api;
 use crate::config::{NodeConfig, Properties, TopicConfig};

@@ -5,14 +5,14 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskReport, LogId, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreateTopicsRequest};
 use ottla_protocol::messages::init_producer_id_request::InitProducerIdRequest;
 use ottla_protocol::messages::{
     AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, MetadataRecord, NoOpRecord, ResponseBody,
     TopicRecord,
 };
+use ottla_storage_api::log::{DiskReport, StorageError, StorageErrorKind};
 
 use super::driver::{Disk, LOG_DIR, Node, batch_count};
 use crate::interface::effect::Response;

@@ -4,7 +4,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, StoredMetadata};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Timestamp, Uuid};
 use ottla_protocol::messages::client_quota_record::EntityData;
@@ -12,6 +11,7 @@ use ottla_protocol::messages::{
     BrokerRegistrationChangeRecord, ClientQuotaRecord, ConfigRecord, DelegationTokenRecord, FeatureLevelRecord,
     MetadataRecord,
 };
+use ottla_storage_api::log::{DiskJob, StoredMetadata};
 
 use super::driver::Node;
 use crate::check_takeover;

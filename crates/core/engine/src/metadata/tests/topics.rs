@@ -4,7 +4,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::messages::create_partitions_request::{
@@ -15,6 +14,7 @@ use ottla_protocol::messages::create_topics_request::{
 };
 use ottla_protocol::messages::create_topics_response::CreatableTopicResult;
 use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{Node, encodes};
 use super::lifecycle::create;

@@ -3,15 +3,15 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{
-    DiskJob, DiskReport, LogDirUsage, LogId, LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture, StorageError,
-    StorageErrorKind,
-};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use ottla_protocol::messages::{
     AlterReplicaLogDirsRequest, DeleteTopicsRequest, DescribeLogDirsRequest, RequestBody, ResponseBody,
+};
+use ottla_storage_api::log::{
+    DiskJob, DiskReport, LogDirUsage, LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture, StorageError,
+    StorageErrorKind,
 };
 
 use crate::controller::tests::cluster::Cluster;

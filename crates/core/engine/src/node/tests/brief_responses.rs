@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::BRIEF_RESPONSE_TAG;
+use ottla_extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;

@@ -4,8 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use alloc::{format, vec};
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::memory::{STATE_MAX_BYTES, StateKind};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -25,6 +24,7 @@ use ottla_protocol::messages::{
     FetchRequest, FindCoordinatorRequest, InitProducerIdRequest, RequestBody, ShareFetchRequest,
 };
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, ProducerBatch};
+use ottla_storage_api::memory::{STATE_MAX_BYTES, StateKind};
 
 use super::driver::{TestNode, batch};
 use super::groups::{code, code_of, commit_of, committed, delete};

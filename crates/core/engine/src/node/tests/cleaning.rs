@@ -3,12 +3,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{CleanReport, CleanerStats, DiskJob, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::DeleteTopicsRequest;
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::records::{BatchBuilder, NewRecord};
+use ottla_storage_api::log::{CleanReport, CleanerStats, DiskJob, StorageErrorKind};
 
 use super::driver::{TestNode, batch};
 use super::{produce, produced};

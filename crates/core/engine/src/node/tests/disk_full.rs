@@ -3,8 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
@@ -12,6 +11,7 @@ use ottla_protocol::messages::{
     CreateTopicsRequest, InitProducerIdRequest, MetadataRequest, RequestBody, ResponseBody,
 };
 use ottla_protocol::records::ProducerBatch;
+use ottla_storage_api::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};

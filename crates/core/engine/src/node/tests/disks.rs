@@ -5,12 +5,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{
-    AppendReport, CleanReport, DiskJob, DiskReport, FlushScope, Forecast, LogClean, LogDirUsage, LogId, LogOpen,
-    LogSearch, LogState, LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError,
-    StorageErrorKind,
+use ottla_extension::forecast::Forecast;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{
+    AppendReport, CleanReport, DiskJob, DiskReport, FlushScope, LogClean, LogDirUsage, LogOpen, LogSearch, LogState,
+    LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
 };
-use ottla_protocol::ids::Offset;
 
 use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
 

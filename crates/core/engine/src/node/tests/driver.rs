@@ -11,13 +11,13 @@ use core::net::IpAddr;
 use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::frame::encode_response;
-use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, PrecheckedBatch, ProducerBatch};
+use ottla_storage_api::log::DiskJob;
 
 use super::disks::Disks;
 use crate::api;

@@ -4,13 +4,13 @@ use alloc::string::ToString as _;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::DiskJob;
+use ottla_extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch, values};
 use super::groups::{

@@ -2,13 +2,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_access::acl::{Operation, PatternType, Permission, ResourceType};
-use ottla_common::activity::LAG_CLIENT_ID;
-use ottla_common::log::{DiskJob, StorageErrorKind};
+use ottla_extension::activity::LAG_CLIENT_ID;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::fetch_request::ForgottenTopic;
 use ottla_protocol::messages::{CreateAclsRequest, FetchRequest};
+use ottla_storage_api::log::{DiskJob, StorageErrorKind};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce};

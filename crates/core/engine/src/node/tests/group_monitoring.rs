@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use bytes::Bytes;
-use ottla_common::extension::tags::MONITORED_GROUPS_TAG;
+use ottla_extension::tags::MONITORED_GROUPS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{FindCoordinatorRequest, ListGroupsRequest};
 

@@ -3,11 +3,12 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, JoinGroupRequest, ResponseBody};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::TestNode;
 use super::groups::{

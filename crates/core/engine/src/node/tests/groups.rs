@@ -5,10 +5,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::activity::Fetching;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{DiskJob, LogId};
+use ottla_extension::activity::Fetching;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -21,6 +21,7 @@ use ottla_protocol::messages::{
     ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest, ResponseBody, SyncGroupRequest, SyncGroupResponse,
 };
 use ottla_protocol::wire::{Message, Writer};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch};
 use super::{fetch, produce};

@@ -1,10 +1,10 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, DiskReport, FlushReport, LogId};
-use ottla_protocol::ids::{Offset, PartitionId, Uuid};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Uuid};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::{ApiVersionsRequest, CreateDelegationTokenRequest, CreateTopicsRequest};
+use ottla_storage_api::log::{DiskJob, DiskReport, FlushReport};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};

@@ -5,7 +5,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{DiskJob, LogId};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch};
 use super::produce;

@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::StorageErrorKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, DeleteRecordsRequest, FindCoordinatorRequest};
+use ottla_storage_api::log::StorageErrorKind;
 
 use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch};

@@ -1,9 +1,9 @@
 use alloc::vec;
 
-use ottla_common::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::records::{PrecheckedBatch, ProducerBatch};
+use ottla_storage_api::log::{DiskJob, StorageErrorKind};
 
 use super::driver::{TestNode, batch, values};
 use super::{produce, produced};

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec;
 
-use ottla_common::extension::tags::RESTARTS_TAG;
+use ottla_extension::tags::RESTARTS_TAG;
 
 use super::brief_responses::brief_offset_fetch;
 use super::consumer_groups::join_heartbeat_request;

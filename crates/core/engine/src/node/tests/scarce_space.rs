@@ -2,9 +2,9 @@
 
 use alloc::vec;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::share::progress_group;
-use ottla_common::log::DiskJob;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::share::progress_group;
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch};
 use super::produce;

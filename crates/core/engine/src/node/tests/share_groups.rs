@@ -5,7 +5,6 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
@@ -19,6 +18,7 @@ use ottla_protocol::messages::{
     DescribeShareGroupOffsetsRequest, FindCoordinatorRequest, ListGroupsRequest, ResponseBody,
     ShareGroupDescribeRequest, ShareGroupHeartbeatRequest,
 };
+use ottla_storage_api::log::DiskJob;
 
 use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch};

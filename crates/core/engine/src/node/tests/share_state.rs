@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogId};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 use ottla_protocol::messages::FindCoordinatorRequest;
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch};
 use super::groups::code;

@@ -5,10 +5,8 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::tags::PREVIOUS_END_TAG;
-use ottla_common::log::DiskJob;
-use ottla_common::remote::REMOTE_LOG_METADATA_TOPIC;
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
@@ -22,6 +20,8 @@ use ottla_protocol::messages::{
     FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, ProduceRequest, WriteTxnMarkersRequest,
 };
 use ottla_protocol::records::patch;
+use ottla_storage_api::log::DiskJob;
+use ottla_storage_api::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::authorization::allow;
 use super::driver::{TestNode, batch, values};

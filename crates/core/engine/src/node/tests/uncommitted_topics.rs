@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::LIST_UNCOMMITTED_TAG;
+use ottla_extension::tags::LIST_UNCOMMITTED_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::OffsetFetchRequest;
 use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopic};

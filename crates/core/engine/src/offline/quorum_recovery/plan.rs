@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionName, Timestamp};
 use ottla_protocol::messages::{MetadataRecord, PartitionRecord, ProducerIdsRecord};
 

@@ -5,8 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::StoredMetadata;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_storage_api::log::StoredMetadata;
 
 use super::refusal::Refusal;
 use crate::config::NodeConfig;

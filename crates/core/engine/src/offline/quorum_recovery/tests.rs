@@ -2,13 +2,13 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::extension::quorum::MemberStatus;
-use ottla_common::log::StoredMetadata;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::{
     AccessControlEntryRecord, FeatureLevelRecord, KRaftVersionRecord, MetadataRecord, PartitionRecord,
     ProducerIdsRecord, RegisterBrokerRecord, TopicRecord, VotersRecord, voters_record,
 };
+use ottla_storage_api::log::StoredMetadata;
 
 use super::*;
 use crate::config::NodeConfig;

@@ -13,16 +13,16 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::extension::mirror::MirrorId;
-use ottla_common::log::{DeletedTopic, LogId};
-use ottla_common::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_extension::mirror::MirrorId;
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::{
     ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord,
     TopicRecord,
 };
 use ottla_protocol::wire::UnknownTags;
+use ottla_storage_api::log::DeletedTopic;
+use ottla_storage_api::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
 pub use self::issued::IssuedIds;
 pub use self::offsets::limit_to_losses;

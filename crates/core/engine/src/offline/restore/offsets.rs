@@ -8,10 +8,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_common::extension::loss::KnownLoss;
-use ottla_common::log::LogId;
+use ottla_extension::loss::KnownLoss;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId, Uuid};
 use ottla_protocol::records::{BatchView, rebuild_batch};
 use ottla_protocol::share_state::ShareStateRecord;
 

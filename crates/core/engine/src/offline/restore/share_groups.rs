@@ -8,9 +8,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, PartitionId, Timestamp};
 use ottla_protocol::messages::{ShareSnapshotKey, ShareSnapshotValue};
 use ottla_protocol::share_state::ShareStateRecord;
 

@@ -13,9 +13,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{LogId, PartitionId};
 
 use super::plan::View;
 use super::requester::FetchRequester;

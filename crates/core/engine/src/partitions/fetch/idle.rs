@@ -13,7 +13,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use super::Fetches;
 use super::plan::View;

@@ -32,10 +32,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
-use ottla_common::memory::StateKind;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
+use ottla_storage_api::log::{DiskJob, ReadSlice, StorageError, StorageErrorKind, Ticket};
+use ottla_storage_api::memory::StateKind;
 
 use crate::budget::Growth;
 use crate::config::NodeConfig;

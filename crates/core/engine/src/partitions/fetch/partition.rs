@@ -3,9 +3,9 @@
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 
-use ottla_common::log::{LogId, LogRead, OffsetAndEpoch, ReadSlice};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, TopicId};
+use ottla_storage_api::log::{LogRead, OffsetAndEpoch, ReadSlice};
 
 use crate::metadata::{LeaderHint, TopicRef};
 

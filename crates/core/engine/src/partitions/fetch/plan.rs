@@ -3,9 +3,9 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Verification};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{LogId, NodeId, Offset};
+use ottla_storage_api::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Verification};
 
 use super::followers::Follower;
 use super::partition::{PartitionLookup, Redirect};

@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogRead, Verification};
+use ottla_storage_api::log::{DiskJob, LogRead, Verification};
 
 use super::{Fetch, Slot};
 use crate::context::Context;

@@ -5,8 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::activity::LAG_CLIENT_ID;
-use ottla_common::log::LogId;
+use ottla_extension::activity::LAG_CLIENT_ID;
+use ottla_protocol::ids::LogId;
 
 use crate::primitives::time::Mono;
 

@@ -9,8 +9,8 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, LogRead, ReadSlice, Ticket};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{LogRead, ReadSlice, Ticket};
 
 use super::{Fetch, Fetches};
 use crate::context::{Context, Timer};

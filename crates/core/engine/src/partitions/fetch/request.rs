@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::Ticket;
+use ottla_storage_api::log::Ticket;
 
 use super::partition::Slot;
 use super::readers::Reader;

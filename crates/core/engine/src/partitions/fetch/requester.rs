@@ -4,9 +4,8 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_access::acl::Operation;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::ids::{LeaderEpoch, LogId};
 use ottla_protocol::messages::{ApiKey, FetchRequest};
 
 use super::Slot;

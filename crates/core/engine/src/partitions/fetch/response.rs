@@ -3,14 +3,15 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::OMISSIONS_TAG;
-use ottla_common::log::{LogId, ReadSlice};
+use ottla_extension::tags::OMISSIONS_TAG;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::FetchResponse;
 use ottla_protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
 };
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::ReadSlice;
 
 use super::idle::idle_log;
 use super::partition::Redirect;
@@ -151,7 +152,7 @@ fn partition_data(slot: &Slot, isolation: Isolation) -> PartitionData {
 }
 
 fn aborted(read: &ReadSlice) -> Vec<AbortedTransaction> {
-    let wire = |one: &ottla_common::log::AbortedTransaction| AbortedTransaction {
+    let wire = |one: &ottla_storage_api::log::AbortedTransaction| AbortedTransaction {
         producer_id: one.producer_id.get(),
         first_offset: one.first_offset.get(),
         ..Default::default()

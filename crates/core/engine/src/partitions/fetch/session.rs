@@ -5,8 +5,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 
 use super::partition::Redirect;
 use super::requester::FetchRequester;

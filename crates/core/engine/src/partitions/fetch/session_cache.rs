@@ -12,11 +12,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_common::topic_name;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, TopicId};
 use ottla_protocol::messages::FetchRequest;
+use ottla_protocol::topic_name;
 
 use super::followers::Follower;
 use super::requester::FetchRequester;

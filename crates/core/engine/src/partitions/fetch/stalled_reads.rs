@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::Ticket;
 use ottla_protocol::ErrorCode;
+use ottla_storage_api::log::Ticket;
 
 use super::Fetches;
 use crate::context::Context;

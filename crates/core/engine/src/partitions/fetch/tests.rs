@@ -4,12 +4,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_access::Principal;
-use ottla_common::log::{LogId, OffsetAndEpoch, ReadSlice};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{OffsetAndEpoch, ReadSlice};
 use proptest::prelude::*;
 
 use super::followers::Follower;

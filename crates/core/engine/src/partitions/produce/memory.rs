@@ -3,8 +3,8 @@
 //! A rejection cannot reorder a producer's batches. If a later batch is admitted instead, it only starts a
 //! verification. The producer is known from then on, so the retry of its first batch is admitted too.
 
-use ottla_common::memory::StateKind;
 use ottla_protocol::ids::{ProducerId, ProducerIdAndEpoch};
+use ottla_storage_api::memory::StateKind;
 
 use super::PendingProduce;
 use super::established::EstablishedProducers;

@@ -1,10 +1,9 @@
 //! The reports that mirrors attach to the writes of their state (ADR 0042).
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
-use ottla_common::extension::tags::MIRROR_REPORT_TAG;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::LeaderEpoch;
+use ottla_extension::mirror::{MAX_SILENCE_MS, MirrorReport, MirrorStatus};
+use ottla_extension::tags::MIRROR_REPORT_TAG;
+use ottla_protocol::ids::{LeaderEpoch, LogId};
 use ottla_protocol::messages::ProduceRequest;
 
 use super::PendingProduce;

@@ -28,12 +28,12 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::Ticket;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::TopicProduceData;
 use ottla_protocol::records::{CheckedBatch, CheckedRecords, ValidationError};
+use ottla_storage_api::log::Ticket;
 
 use crate::calls::verifier::{Verdicts, Verifier};
 use crate::context::{Context, Timer};

@@ -2,8 +2,7 @@
 
 use alloc::boxed::Box;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::produce_response::{NodeEndpoint, PartitionProduceResponse};
 use ottla_protocol::records::{BatchSummary, CheckedRecords, ValidationError};
 

@@ -5,16 +5,15 @@ use alloc::string::ToString as _;
 use alloc::vec::{self, Vec};
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::tags::PREVIOUS_END_TAG;
-use ottla_common::log::LogId;
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
+use ottla_extension::tags::PREVIOUS_END_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
 use ottla_protocol::messages::ProduceRequest;
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::records::{
     CheckedRecords, PrecheckedBatch, REGISTRY_CLIENT_ID, SchemaRules, ValidationRules, split_condition,
 };
+use ottla_storage_api::remote::{REMOTE_LOG_METADATA_TOPIC, is_writer_client_id};
 
 use super::slot::{Progress, Slot};
 use super::{PendingProduce, Stage};

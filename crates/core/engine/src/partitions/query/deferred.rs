@@ -6,8 +6,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::ListOffsetsRequest;
 
 use super::Queries;

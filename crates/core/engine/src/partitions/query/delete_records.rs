@@ -10,9 +10,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::delete_records_request::DeleteRecordsPartition;
 use ottla_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse, ResponseBody};

@@ -4,11 +4,11 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::forecast::{ForecastRequest, MAX_POSITIONS};
-use ottla_common::extension::tags::FORECASTS_TAG;
-use ottla_common::log::{DiskJob, Forecast, ForecastQuery, StorageError, Ticket, WaitsFor};
+use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, WaitsFor};
+use ottla_extension::tags::FORECASTS_TAG;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::UnknownTags;
+use ottla_storage_api::log::{DiskJob, ForecastQuery, StorageError, Ticket};
 
 use super::{Queries, ResponseIndex};
 use crate::context::Context;

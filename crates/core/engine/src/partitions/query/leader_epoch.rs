@@ -1,10 +1,9 @@
 //! OffsetForLeaderEpoch: returns the end offset of a leader epoch (API key 23; KIP-101, KIP-279, KIP-320).
 
-use ottla_common::extension::tags::COMMITTED_END_TAG;
-use ottla_common::log::LogId;
+use ottla_extension::tags::COMMITTED_END_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 use ottla_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};

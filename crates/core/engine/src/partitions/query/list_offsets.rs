@@ -13,16 +13,16 @@
 //! A partition that is listed twice in the same topic entry gets a single `INVALID_REQUEST` result.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{
     CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_LOCAL_TIMESTAMP, EARLIEST_TIMESTAMP, LATEST_TIERED_TIMESTAMP,
     LATEST_TIMESTAMP, MAX_TIMESTAMP,
 };
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::{ListOffsetsResponse, ResponseBody};
+use ottla_storage_api::log::{OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 
 use super::deferred::OffsetsRequest;
 use super::forecast::Forecasts;

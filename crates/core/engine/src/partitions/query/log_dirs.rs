@@ -3,14 +3,14 @@
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::tags::{WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
-use ottla_common::log::{LogDirUsage, LogId};
+use ottla_extension::tags::{WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
 use ottla_protocol::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use ottla_storage_api::log::LogDirUsage;
 
 use crate::metadata::Image;
 use crate::primitives::time::Mono;

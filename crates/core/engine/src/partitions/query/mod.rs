@@ -14,9 +14,10 @@ mod producers;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
+use ottla_storage_api::log::{DiskJob, StorageError, Ticket, TimestampAndOffset};
 
 use crate::context::{Context, PartialResponses, Timer};
 use crate::interface::input::RequestId;

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::ProducerState;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::messages::describe_producers_response::{self as wire, PartitionResponse, TopicResponse};
 use ottla_protocol::messages::{DescribeProducersRequest, DescribeProducersResponse};
+use ottla_storage_api::log::ProducerState;
 
 use crate::metadata::{Image, TopicRef, Viewer, locate_for};
 use crate::replica::Replicas;

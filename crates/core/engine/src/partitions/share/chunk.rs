@@ -8,9 +8,9 @@ use core::ops::Range;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_common::log::ReadSlice;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::batches;
+use ottla_storage_api::log::ReadSlice;
 
 use super::window::{Span, State, Window, len, plus};
 
@@ -205,9 +205,9 @@ fn isolated_size(span: &Span, delivery_count_limit: i16) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use ottla_common::log::AbortedTransaction;
     use ottla_protocol::ids::{ProducerEpoch, ProducerId, Timestamp};
     use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
+    use ottla_storage_api::log::AbortedTransaction;
 
     use super::*;
 

@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use ottla_access::acl::Operation;
-use ottla_common::log::{DiskJob, LogId, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::ApiKey;
+use ottla_storage_api::log::{DiskJob, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 
 use super::chunk::{Chunk, MAX_CHUNK_BYTES};
 use super::partition::SharePartition;

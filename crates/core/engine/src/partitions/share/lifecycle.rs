@@ -5,10 +5,10 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::mem::take;
 
-use ottla_common::extension::problem::ShareProblem;
-use ottla_common::log::{LogId, OffsetQuery, StorageError, Ticket, TimestampAndOffset};
+use ottla_extension::problem::ShareProblem;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
+use ottla_storage_api::log::{OffsetQuery, StorageError, Ticket, TimestampAndOffset};
 
 use super::chunk::MAX_CHUNK_BYTES;
 use super::partition::SharePartition;

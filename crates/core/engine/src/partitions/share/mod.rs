@@ -26,9 +26,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::problem::{NodeProblem, ShareProblem};
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::Offset;
+use ottla_extension::problem::{NodeProblem, ShareProblem};
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::Ticket;
 
 use crate::calls::persister::{Persister, SharePartitionKey};
 use crate::config::NodeConfig;

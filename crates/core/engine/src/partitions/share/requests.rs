@@ -4,11 +4,10 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 use ottla_protocol::messages::{ApiKey, ShareAcknowledgeRequest, ShareFetchRequest};
+use ottla_storage_api::memory::StateKind;
 
 use super::acknowledgements::{self, Acknowledgements};
 use super::chunk::Budget;

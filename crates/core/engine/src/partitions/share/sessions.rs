@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::budget::Growth;

@@ -4,8 +4,8 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::ids::{LeaderEpoch, LogId};
+use ottla_storage_api::log::Ticket;
 
 use super::partition::SharePartition;
 use crate::calls::persister::SharePartitionKey;

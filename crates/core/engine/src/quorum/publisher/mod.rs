@@ -17,8 +17,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, TopicId};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord};
 
 use self::partition_events::partition_events;

@@ -86,8 +86,7 @@ fn hosted(topic: &Topic, node: NodeId) -> impl Iterator<Item = HostedPartition> 
 mod tests {
     use alloc::vec;
 
-    use ottla_common::log::LogId;
-    use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
+    use ottla_protocol::ids::{LogId, PartitionId, TopicId, Uuid};
     use ottla_protocol::messages::{
         ConfigRecord, MetadataRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord,
     };

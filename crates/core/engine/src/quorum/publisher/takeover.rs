@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::StoredMetadata;
+use ottla_storage_api::log::StoredMetadata;
 
 use super::{Publisher, releases};
 use crate::config::NodeConfig;

@@ -3,7 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG};
+use ottla_extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::describe_quorum_request::{DescribeQuorumRequest, TopicData as WantedTopic};

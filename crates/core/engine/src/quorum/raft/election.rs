@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ids::NodeId;
+use ottla_storage_api::log::DiskJob;
 
 use super::messages::LeaderAndEpoch;
 use super::state_file::QuorumState;

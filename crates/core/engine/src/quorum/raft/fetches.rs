@@ -6,12 +6,12 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
-use ottla_common::log::{DiskJob, MetadataFile, SnapshotBytes, StorageError, StorageErrorKind};
+use ottla_extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::{FetchRequest, FetchResponse, FetchSnapshotRequest};
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{DiskJob, MetadataFile, SnapshotBytes, StorageError, StorageErrorKind};
 
 use super::log::{LoadPurpose, LogComparison};
 use super::messages::{self, FETCH_BYTES, FetchPosition, FetchResult, SnapshotChunk};

@@ -4,10 +4,10 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::{MetadataRecord, voters_record};
 use ottla_protocol::records::BatchBuilder;
+use ottla_storage_api::log::StorageError;
 
 use super::batches::{self, Batch, Content, Entry, MAX_BATCH_BYTES, VersionedRecord};
 use super::fetches::ParkedFetch;

@@ -9,11 +9,11 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    CleanupPolicy, DerivedState, DiskJob, LogConfig, LogId, LogOpen, LogState, LogWrite, MetadataRebuild, PendingBatch,
-};
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, BatchView, batches};
+use ottla_storage_api::log::{
+    CleanupPolicy, DerivedState, DiskJob, LogConfig, LogOpen, LogState, LogWrite, MetadataRebuild, PendingBatch,
+};
 
 use super::log_end::LogEnd;
 use super::{AppendError, Fatal};

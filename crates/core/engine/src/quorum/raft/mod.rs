@@ -75,11 +75,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{
-    DiskReport, FlushReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind,
-};
-use ottla_protocol::ids::{NodeId, Offset, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, Offset, Uuid};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_storage_api::log::{DiskReport, FlushReport, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind};
 
 use crate::interface::effect::{Claim, Effects};
 use crate::interface::input::RequestId;

@@ -14,8 +14,8 @@
 use alloc::string::String;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{DiskJob, LogState, MetadataFile, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, LogState, MetadataFile, StorageError, StorageErrorKind};
 
 use super::{Fatal, Raft, RaftEvent, Role, storage_error};
 use crate::interface::effect::{Effect, Effects};

@@ -1,10 +1,10 @@
 //! Snapshot download (KIP-630). A follower fetches a snapshot in chunks if its log ends below the leader's log start
 //! offset.
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::FetchSnapshotResponse;
+use ottla_storage_api::log::DiskJob;
 
 use super::follower::FetchState;
 use super::messages;

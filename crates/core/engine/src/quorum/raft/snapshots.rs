@@ -6,9 +6,9 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, MetadataFile};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::log::{DiskJob, MetadataFile};
 
 use super::batches::Control;
 use super::{Fatal, Raft, RaftEvent};

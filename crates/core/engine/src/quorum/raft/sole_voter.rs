@@ -9,7 +9,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::messages::FetchResponse;
 
 use super::log_end::LogEnd;

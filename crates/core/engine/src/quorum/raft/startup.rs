@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::String;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, LogState, MetadataRebuild, StartupScan, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, LogState, MetadataRebuild, StartupScan, StorageError};
 
 use super::log::LoadPurpose;
 use super::log_end::LogEnd;

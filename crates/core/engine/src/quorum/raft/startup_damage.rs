@@ -4,8 +4,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, MetadataFile, MetadataLoss, StartupScan};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DiskJob, MetadataFile, MetadataLoss, StartupScan};
 
 use super::log_end::LogEnd;
 use super::state_file::QuorumState;

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::quorum::MemberStatus;
+use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::log_end::LogEnd;

@@ -13,7 +13,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::replication::SAFE_REPLICAS;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::messages::ApiVersionsResponse;

@@ -9,7 +9,7 @@
 //! A member sends these requests only after it has caught up and registered. An observer sends them only in a dynamic
 //! quorum. A voter that is removed does not auto-join again until its process restarts.
 
-use ottla_common::health::SAFE_REPLICAS;
+use ottla_config::replication::SAFE_REPLICAS;
 use ottla_protocol::ids::Offset;
 
 use super::peers::RequestState;

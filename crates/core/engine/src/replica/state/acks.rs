@@ -3,9 +3,8 @@
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
 
 use super::watermarks::Watermarks;
 use crate::interface::event::Cause;

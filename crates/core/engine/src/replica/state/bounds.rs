@@ -11,8 +11,8 @@
 #[cfg(test)]
 mod tests;
 
-use ottla_common::log::{EpochCache, RetentionLimits};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::log::{EpochCache, RetentionLimits};
 
 /// The source of a proposal to advance the log start offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! The flushes of a log.
 //!
-//! Records in the log's [`FlushScope`](ottla_common::log::FlushScope) are *required*: they are flushed at once, and
+//! Records in the log's [`FlushScope`](ottla_storage_api::log::FlushScope) are *required*: they are flushed at once, and
 //! committed only afterwards. That does not delay `acks=1`. Kafka's settings add flushes:
 //!
 //! With `flush.messages=n`, an append that leaves `n` or more records unflushed must wait for a flush before it is
@@ -8,8 +8,8 @@
 //! for a flush. A larger `flush.ms` bounds the time until records are durable, without delaying acknowledgements. Each
 //! log has at most one flush in flight. The appends written in the meantime share the next flush.
 
-use ottla_common::log::LogConfig;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::LogConfig;
 
 use crate::primitives::time::Mono;
 

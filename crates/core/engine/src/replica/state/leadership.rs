@@ -14,8 +14,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset};
 
 use crate::primitives::time::Mono;
 

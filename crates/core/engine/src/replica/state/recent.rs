@@ -4,8 +4,8 @@
 //! followers and consumers at the end of the log on the zero-copy path. A reader that is stuck at a damaged batch soon
 //! reads an old one, and the broker then finds the damage.
 
-use ottla_common::log::Verification;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::Verification;
 
 use crate::primitives::time::Mono;
 

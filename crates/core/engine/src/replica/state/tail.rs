@@ -2,9 +2,9 @@
 
 use alloc::collections::VecDeque;
 
-use ottla_common::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::{BatchSummary, EndTxn};
+use ottla_storage_api::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 
 use super::recent::RecentAppends;
 use super::unwritten::Unwritten;

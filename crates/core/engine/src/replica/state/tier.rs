@@ -3,8 +3,8 @@
 use alloc::sync::Arc;
 use core::ops::Range;
 
-use ottla_common::remote::{Lineage, RemoteSegment};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::remote::{Lineage, RemoteSegment};
 
 /// A replica's remote segments, and its wait for the state at their end. A wait ends with its leader epoch.
 #[derive(Debug, Default)]

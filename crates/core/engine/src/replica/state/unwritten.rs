@@ -9,9 +9,9 @@ use core::ops::Range;
 
 use ottla_collections::OrdMap;
 use ottla_collections::entry::Entry;
-use ottla_common::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::{BatchSummary, EndTxn};
+use ottla_storage_api::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 
 /// The state of the producers that have appends in flight. Bounded by the number of those appends.
 #[derive(Debug, Default)]

@@ -7,10 +7,10 @@
 //! An idempotent producer has no coordinator. If its first batch needs a verification, its own retry provides it.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{ProducerState, SequenceCheck};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
 use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch, TransactionResult};
+use ottla_storage_api::log::{ProducerState, SequenceCheck};
 
 use super::acks::AppendError;
 use crate::primitives::time::Mono;

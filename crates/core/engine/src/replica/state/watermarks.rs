@@ -3,8 +3,8 @@
 use alloc::collections::VecDeque;
 use core::ops::Range;
 
-use ottla_common::log::DerivedState;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::DerivedState;
 
 use crate::primitives::time::Mono;
 

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch};
+use ottla_storage_api::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable, StorageError, StorageErrorKind};
 
 use super::{Advance, Harness, ME, NOW, empty_log, hosted, summary};
 use crate::interface::event::{Events, Isolation};

@@ -5,10 +5,10 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
-use ottla_common::log::{DerivedStateWriter, DiskJob, EpochCache, FlushScope, LogState, ProducerTable};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
+use ottla_storage_api::log::{DerivedStateWriter, DiskJob, EpochCache, FlushScope, LogState, ProducerTable};
 use proptest::prelude::*;
 
 use super::{Harness, ME, NOW, empty_log, hosted};

@@ -4,13 +4,14 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::loss::LossCause;
-use ottla_common::log::{FlushScope, LogState, Omissions};
+use ottla_extension::loss::LossCause;
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{
     BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionEpoch, ProducerEpoch, ProducerId, Sequence, Timestamp,
 };
 use ottla_protocol::records::{CheckedBatch, ProducerBatch};
+use ottla_storage_api::log::{FlushScope, LogState};
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
 use crate::interface::event::{Cause, Events};

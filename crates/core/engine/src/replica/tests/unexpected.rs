@@ -2,8 +2,8 @@
 
 use alloc::string::ToString as _;
 
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use super::{Advance, Harness, NOW, empty_log};
 use crate::interface::event::{EventKind, Events};

@@ -1,6 +1,6 @@
 //! The metrics of the controller and the metadata quorum.
 
-use ottla_common::extension::problem::NodeProblem;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 
 use super::definition::{Metric, counter, gauge};

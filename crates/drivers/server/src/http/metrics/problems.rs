@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::health::{MinInsyncReplicas, SAFE_REPLICAS};
-use ottla_common::log::LogDirUsage;
+use ottla_config::replication::{MinInsyncReplicas, SAFE_REPLICAS};
 use ottla_engine::config::{Layers, NodeConfig};
 use ottla_engine::metadata::{ConfigResource, Image, Topic};
+use ottla_extension::problem::NodeProblem;
 use ottla_health::snapshot::{Broker, Liveness, LogDir, Partition, Snapshot};
 use ottla_health::{Area, Health, Problem, Severity, Subject, rules};
+use ottla_storage_api::log::LogDirUsage;
 use ottla_usage::merge;
 
 use super::definition::{Metric, gauge};

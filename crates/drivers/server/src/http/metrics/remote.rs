@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use ottla_common::extension::problem::NodeProblem;
 use ottla_engine::node::{RemoteCounters, RemoteStatus, TieredPartition};
+use ottla_extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 use super::page::{Page, Sample};

@@ -1,7 +1,7 @@
 //! The metrics of the replicas on this node, without labels.
 
-use ottla_common::extension::problem::NodeProblem;
 use ottla_engine::event::StallKind;
+use ottla_extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 

@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{LogDirUsage, LogId};
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::memory::BudgetReport;
@@ -14,8 +12,11 @@ use ottla_engine::node::{
     ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, ReplicationReport, TransactionReport,
 };
 use ottla_engine::share::SharePartitionStatus;
+use ottla_extension::problem::NodeProblem;
 use ottla_health::Health;
 use ottla_lag::GroupLag;
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::LogDirUsage;
 
 use crate::driver::Driver;
 use crate::host::platform::{self, Memory};

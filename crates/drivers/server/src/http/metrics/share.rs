@@ -3,8 +3,8 @@
 //! A leader unloads an idle share-partition together with its counters. The series are therefore per partition, because
 //! a sum per group would decrease without being reset.
 
-use ottla_common::extension::problem::NodeProblem;
 use ottla_engine::share::SharePartitionStatus;
+use ottla_extension::problem::NodeProblem;
 
 use super::definition::{Metric, counter, gauge};
 use super::page::{Page, Sample};

@@ -1,7 +1,7 @@
 //! The metrics of log directories, disk jobs and open files.
 
-use ottla_common::extension::problem::{DamageProblem, NodeProblem, Outlook};
-use ottla_common::log::LogDirUsage;
+use ottla_extension::problem::{DamageProblem, NodeProblem, Outlook};
+use ottla_storage_api::log::LogDirUsage;
 
 use super::definition::{Metric, counter, gauge};
 use super::page::Page;

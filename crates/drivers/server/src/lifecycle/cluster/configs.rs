@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_storage::StartError;
 
 use crate::config::{NodeConfig, Origin, Sources, advertised, controller_listener, host_with_port, resolve};

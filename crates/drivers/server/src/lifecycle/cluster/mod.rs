@@ -10,7 +10,7 @@ use axum::Router;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use ottla_common::config::broker;
+use ottla_config::broker;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::NodeId;
 use tempfile::TempDir;

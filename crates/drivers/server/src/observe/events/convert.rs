@@ -1,9 +1,9 @@
 //! Selects the engine's events for the history, and converts them to records.
 
-use ottla_common::extension::event::names;
 use ottla_engine::event::{Cause, ControllerOperation, FieldValue, Level};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind};
+use ottla_extension::event::names;
 use ottla_runtime::admin_changes::requester;
 use ottla_timeline::{Id, Record, RecordKey, Trigger};
 use ottla_usage::{MAX_NAME_BYTES, shorten};

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ottla_common::extension::report::{Report as _, StoreEventsRequest};
 use ottla_engine::metadata::Image;
 use ottla_engine::peer::Endpoint;
+use ottla_extension::report::{Report as _, StoreEventsRequest};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
 use ottla_protocol::messages::ResponseBody;

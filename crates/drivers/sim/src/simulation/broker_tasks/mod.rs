@@ -10,9 +10,9 @@ mod safe_stop;
 mod task;
 mod view;
 
-use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
-use ottla_common::extension::balancer::BalancerStatus;
+use ottla_config::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_engine::metadata::{ConfigResource, Image};
+use ottla_extension::balancer::BalancerStatus;
 use ottla_protocol::messages::ResponseBody;
 
 #[cfg(test)]

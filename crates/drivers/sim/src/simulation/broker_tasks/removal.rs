@@ -4,9 +4,8 @@
 //! `wrong-removal`: a removed broker has no replicas, and does not register again with its log directories. Every
 //! partition keeps its replication factor.
 
-use ottla_common::log::LogId;
 use ottla_planner::{Broker, Goals, Layout, Placement, check_removal};
-use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, PartitionId, Uuid};
 use ottla_protocol::messages::UnregisterBrokerRequest;
 
 use super::super::{Anomaly, CLOSED_WITHIN_US, Simulation};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
+use ottla_config::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_protocol::ids::Uuid;
 
 #[derive(Debug, Clone)]

@@ -1,9 +1,9 @@
 //! Reads what the commands read, in their order: the controller's status, the quorum, and then the metadata of any
 //! broker. Each part may be outdated.
 
-use ottla_common::extension::balancer::BalancerStatus;
-use ottla_common::extension::tags::{BALANCER_STATUS_TAG, HUNG_DISK_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_engine::metadata::{ConfigResource, Image};
+use ottla_extension::balancer::BalancerStatus;
+use ottla_extension::tags::{BALANCER_STATUS_TAG, HUNG_DISK_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::messages::describe_quorum_response::PartitionData as Quorum;
 use ottla_protocol::messages::{ListPartitionReassignmentsRequest, ResponseBody};
 

@@ -1,9 +1,8 @@
 //! One cluster of a disaster, with all that the checks know about it.
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_engine::config::{NodeConfig, Properties};
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp};
 use ottla_protocol::messages::{FetchResponse, RequestBody, ResponseBody};
 use ottla_protocol::records::parse_header;
 

@@ -6,10 +6,9 @@ use std::ops::Range;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{Offset, Timestamp, TopicId};
+use ottla_protocol::ids::{LogId, Offset, Timestamp, TopicId};
 use ottla_protocol::records::batches;
 use ottla_restore::{Restore, RestoreError};
 

@@ -1,6 +1,6 @@
 //! The steps of a disaster, which the seed selects.
 
-use ottla_common::extension::problem::NodeProblem;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::messages::incremental_alter_configs_request::AlterableConfig;
 use ottla_storage::remote::Backup;
 

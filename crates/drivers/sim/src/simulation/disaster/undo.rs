@@ -3,11 +3,10 @@
 use std::pin::pin;
 use std::task::Poll;
 
-use ottla_common::log::LogId;
-use ottla_common::remote::{BackupSummary, Completeness};
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LogId, TopicId};
 use ottla_restore::At;
 use ottla_restore::topic::TopicRestore;
+use ottla_storage_api::remote::{BackupSummary, Completeness};
 
 use super::super::backup_requests::{PURGE_REQUEST, RETENTION_MS};
 use super::super::bucket::StoreFault;

@@ -1,9 +1,8 @@
 //! The requests that a cluster receives. None is retried, because the checks rely only on what has been committed.
 
 use ottla_client_core::{CoordinatorType, requests};
-use ottla_common::log::LogId;
 use ottla_engine::metadata::OFFSETS_TOPIC;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::balancer::AUTO_REPLICATION;
-use ottla_common::config::topic::FLUSH_BEFORE_ACK;
+use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::topic::FLUSH_BEFORE_ACK;
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use ottla_common::extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem};
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
 use ottla_engine::event::{DamageChange, PartitionName};
-use ottla_protocol::ids::Offset;
+use ottla_extension::problem::{DamageProblem, NodeProblem, Outlook, ReplicaProblem};
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage::{Disk as _, MemDisk};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use super::Machine;
 use crate::checkers::Anomaly;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{
-    AppendReport, CleanupPolicy, DiskJob, DiskReport, FlushReport, LogConfig, LogId, LogState, LogWrite, PendingBatch,
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
+use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Record, RecordIter, Records};
+use ottla_storage_api::log::{
+    AppendReport, CleanupPolicy, DiskJob, DiskReport, FlushReport, LogConfig, LogState, LogWrite, PendingBatch,
     ProducerExpiration, ReadSlice, StorageError, StorageErrorKind,
 };
-use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Record, RecordIter, Records};
 
 use super::super::{InjectedBug, PlannedTopic};
 use super::Machine;

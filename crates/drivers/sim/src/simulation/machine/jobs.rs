@@ -1,8 +1,8 @@
 //! Executes disk jobs on the real storage, where an injected bug may alter the job or its report.
 
 use ottla_collections::entry::Entry;
-use ottla_common::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId, MoveReport};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::{CleanReport, DiskJob, DiskReport, LogClean, MoveReport};
 
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogOpen, LogSearch};
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{LogId, PartitionId};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogOpen, LogSearch};
 
 /// Redirects the jobs of one log to another. Without the bug it stays empty and nothing is redirected.
 #[derive(Debug, Default)]

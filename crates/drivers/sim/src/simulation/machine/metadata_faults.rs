@@ -4,9 +4,9 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, DiskReport, LogId};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage::{Disk as _, FileMode, MemDisk, Operation};
+use ottla_storage_api::log::{DiskJob, DiskReport};
 
 use super::Machine;
 use crate::history::{Excuse, Tally};

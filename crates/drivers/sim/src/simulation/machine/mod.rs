@@ -27,20 +27,20 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{DiskJob, DiskReport, LogId, Verification};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::{CheckRules, Effect, SecurityChange};
 use ottla_engine::input::{ConnectionId, Input, RequestId};
 use ottla_engine::node::Node;
 use ottla_engine::peer::{Call, CallId, Endpoint, Link};
 use ottla_engine::{Mono, Now};
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};
 use ottla_runtime::registry::{Component, Finished, Job};
 use ottla_runtime::validation::{PendingChecks, Tier};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, LogManager, MemDisk, Operation};
+use ottla_storage_api::log::{DiskJob, DiskReport, Verification};
 
 pub(super) use self::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
 use self::log_aliases::LogAliases;

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use ottla_common::log::{DiskJob, DiskReport, LogId};
 use ottla_engine::config::Properties;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage::{Disk as _, FileMode, MemDisk};
+use ottla_storage_api::log::{DiskJob, DiskReport};
 
 use super::super::raw;
 use super::recovery::LogHistory;

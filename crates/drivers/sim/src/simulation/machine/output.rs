@@ -1,8 +1,8 @@
 //! What a machine has produced since the simulation last took its output.
 
-use ottla_common::log::{LogId, PendingBatch};
 use ottla_engine::input::ConnectionId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::log::PendingBatch;
 
 use super::{Dispute, Machine, OutgoingCall, OutgoingResponse, Task};
 use crate::checkers::Anomaly;

@@ -4,9 +4,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use ottla_common::log::DiskJob;
 use ottla_engine::Input;
 use ottla_runtime::disk::{FlushGroup, LogQueue, Queued};
+use ottla_storage_api::log::DiskJob;
 
 use super::{Machine, Task};
 

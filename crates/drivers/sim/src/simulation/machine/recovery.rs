@@ -7,9 +7,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, LogState, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
 use ottla_storage::LogManager;
+use ottla_storage_api::log::{LogState, StorageError, StorageErrorKind};
 
 use super::super::dump::{self, LogBeforeRestart, Unflushed};
 use super::super::raw;

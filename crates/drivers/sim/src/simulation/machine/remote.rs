@@ -5,13 +5,13 @@ use std::task::Waker;
 
 use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, DiskReport, LogId, LogState, Ticket};
-use ottla_common::remote::{RemoteJob, RemoteReport};
 use ottla_engine::Input;
 use ottla_engine::config::NodeConfig;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage::LogManager;
 use ottla_storage::remote::{RemoteConfig, RemoteStorage};
+use ottla_storage_api::log::{DiskJob, DiskReport, LogState, Ticket};
+use ottla_storage_api::remote::{RemoteJob, RemoteReport};
 
 use super::super::bucket::SimBucket;
 use super::super::executor::Futures;

@@ -6,21 +6,19 @@
 use std::sync::Arc;
 
 use ottla_access::acl::{Acls, Authorizer};
-use ottla_common::extension::access::DeniedAction;
-use ottla_common::extension::clients::{
-    self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription,
-};
-use ottla_common::extension::event::{self, Id, Part, Record, RecordKey, names};
-use ottla_common::extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
-use ottla_common::extension::traffic::ThroughputSample;
-use ottla_common::remote::{Completeness, RestorableTopic};
 use ottla_engine::Mono;
 use ottla_engine::effect::Denial;
 use ottla_engine::group::GroupReport;
 use ottla_engine::node::{Node, RemoteStatus, TieredPartition};
 use ottla_engine::share::SharePartitionStatus;
+use ottla_extension::access::DeniedAction;
+use ottla_extension::clients::{self, Client, ClientError, ConsumedTopic, FailedLogin, ProducedTopic, Subscription};
+use ottla_extension::event::{self, Id, Part, Record, RecordKey, names};
+use ottla_extension::problem::{NodeProblem, ReplicaProblem, ShareProblem};
+use ottla_extension::traffic::ThroughputSample;
 use ottla_protocol::ids::{PartitionId, PartitionName, Timestamp, TopicId};
 use ottla_runtime::reports::ReportSource;
+use ottla_storage_api::remote::{Completeness, RestorableTopic};
 
 use crate::history::SHARE_GROUP;
 

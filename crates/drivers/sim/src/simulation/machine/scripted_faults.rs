@@ -3,7 +3,7 @@
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 use ottla_storage::{Disk as _, FileMode};
 
 use super::super::raw;

@@ -1,7 +1,7 @@
 //! Disk jobs that are slow or hang.
 
-use ottla_common::log::DiskJob;
 use ottla_runtime::disk::{FlushGroup, require_verification};
+use ottla_storage_api::log::DiskJob;
 
 use super::{Machine, Task};
 

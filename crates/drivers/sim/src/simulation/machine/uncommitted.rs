@@ -1,7 +1,8 @@
 //! Holds the batches that a machine has appended until its high watermark passes them.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, DiskReport, LogId, PendingBatch};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{DiskJob, DiskReport, PendingBatch};
 
 #[derive(Debug)]
 pub(super) struct UncommittedBatches {

@@ -4,11 +4,12 @@ use std::ops::Range;
 
 use ottla_admin::only;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, PendingBatch};
 use ottla_mirror::Failure;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::records::{BatchView, TransactionResult, batches};
+use ottla_storage_api::log::PendingBatch;
 
 use super::super::transport::Route;
 use super::workload::{COMPACTED, GROUP, INPUT, MAX_PARTITIONS, OUTPUT, TOPICS, TRIMMED};

@@ -8,9 +8,8 @@ use std::rc::Rc;
 use futures_util::FutureExt as _;
 use futures_util::future::LocalBoxFuture;
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
 use ottla_engine::config::Properties;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 use ottla_protocol::messages::ResponseBody;
 
 use super::super::bucket::SimBucket;

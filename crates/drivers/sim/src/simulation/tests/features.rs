@@ -1,8 +1,8 @@
 //! Shows that the features of random seeds have an effect.
 
-use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ApiKey;
+use ottla_storage_api::memory::StateKind;
 
 use super::{Plan, Simulation};
 use crate::history::OpKind;

@@ -1,6 +1,6 @@
 //! Self-healing and maintenance (ADR 0034), on five brokers with active clients.
 
-use ottla_common::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS, MOVING_PARTITIONS};
+use ottla_config::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS, MOVING_PARTITIONS};
 use ottla_engine::metadata::{ConfigResource, Partition};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::UnregisterBrokerRequest;

@@ -1,7 +1,7 @@
 //! Scripted scenarios with held retention (ADR 0048).
 
-use ottla_common::config::topic::hold::HOLD_GROUPS;
-use ottla_common::extension::problem::{HoldProblem, NodeProblem};
+use ottla_config::topic::hold::HOLD_GROUPS;
+use ottla_extension::problem::{HoldProblem, NodeProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::OffsetCommitRequest;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};

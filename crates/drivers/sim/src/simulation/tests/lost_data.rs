@@ -2,8 +2,7 @@
 
 use std::path::PathBuf;
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::UnregisterBrokerRequest;
 
 use super::super::machine::FileDamage;

@@ -1,9 +1,8 @@
 //! Scripted reads and lookups of records in remote storage. Most reproduce a bug that another implementation has had.
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Timestamp};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, RequestBody, ResponseBody};

@@ -1,7 +1,6 @@
 //! Consumers replay more tiered partitions than the cache has chunks. The sizes are about 1/100 of the defaults.
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Timestamp};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};

@@ -4,8 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
+use ottla_protocol::ids::{LogId, NodeId, Offset, PartitionId, Timestamp};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};

@@ -1,9 +1,9 @@
 //! Faults that last, with the default timeouts (ADR 0032). [`Simulation::endure`] checks the outage and the diagnosis.
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::extension::tags::HUNG_DISK_TAG;
 use ottla_engine::event::StallKind;
 use ottla_engine::metadata::{ConfigResource, OFFSETS_TOPIC};
+use ottla_extension::problem::NodeProblem;
+use ottla_extension::tags::HUNG_DISK_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};

@@ -1,15 +1,14 @@
 //! Scripted scenarios with tiered storage and backups. Most reproduce a bug that another implementation has had.
 
 use bytes::Bytes;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, SegmentState};
-use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_extension::problem::NodeProblem;
+use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{CreateTopicsRequest, DeleteTopicsRequest, IncrementalAlterConfigsRequest};
 use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
 use ottla_storage::Operation;
+use ottla_storage_api::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, SegmentState};
 
 use super::super::bucket::StoreFault;
 use super::super::machine::{Calls, DiskStall};

@@ -1,7 +1,6 @@
 //! Replicas that are away for longer than `delete.retention.ms`. The first machine is the only controller.
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{LogId, NodeId};
 use ottla_storage::CrashKind;
 
 use super::scenarios::SECOND_US;

@@ -20,12 +20,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, LogSearch, PendingBatch, StorageErrorKind};
-use ottla_common::remote::{
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_protocol::records::BatchView;
+use ottla_storage_api::log::{LogSearch, PendingBatch, StorageErrorKind};
+use ottla_storage_api::remote::{
     REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteRecord, RemoteReport, RemoteSegment, SegmentState,
 };
-use ottla_protocol::ids::Offset;
-use ottla_protocol::records::BatchView;
 
 use super::backup_requests::{BackupRequests, SeenPoint};
 use super::bucket::{SimBucket, StoreFault};

@@ -1,11 +1,10 @@
 //! Checks that remote storage catches up once the faults have ended (`tiering-behind`).
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::LogId;
-use ottla_common::remote::{RemoteSegment, SegmentState};
-use ottla_protocol::ids::Offset;
+use ottla_extension::problem::NodeProblem;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::batches;
+use ottla_storage_api::remote::{RemoteSegment, SegmentState};
 
 use super::super::backup_requests::RETENTION_MS;
 use super::super::{Anomaly, DRAIN_MAX_US, PlannedTopic, Simulation};

@@ -4,17 +4,17 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{
-    CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering, Verification,
-};
-use ottla_common::remote::{RemoteJob, RemoteOutcome};
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::batches;
 use ottla_storage::remote::{
     At, Backup, OpenTransactions, PartitionPlan, RemoteConfig, RemoteStorage, RestorePoint, SelectError,
 };
 use ottla_storage::{LogManager, MemDisk};
+use ottla_storage_api::log::{
+    CleanupPolicy, DiskJob, DiskReport, LogConfig, LogOpen, LogRead, ReadSlice, Ticket, Tiering, Verification,
+};
+use ottla_storage_api::remote::{RemoteJob, RemoteOutcome};
 
 use super::super::backup_requests::SeenPoint;
 use super::super::executor::{Inline, at_once};

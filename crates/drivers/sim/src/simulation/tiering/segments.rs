@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, LogState};
-use ottla_common::remote::SegmentState;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::batches;
+use ottla_storage_api::log::LogState;
+use ottla_storage_api::remote::SegmentState;
 
 use super::super::{Anomaly, Machine, Simulation, dump};
 

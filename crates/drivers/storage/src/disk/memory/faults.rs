@@ -162,7 +162,7 @@ impl Rng {
     }
 
     pub(super) fn next(&mut self) -> u64 {
-        ottla_common::random::split_mix(&mut self.0)
+        ottla_random::split_mix(&mut self.0)
     }
 
     /// Returns a number in `[0, bound)`, or 0 if `bound` is 0.

@@ -4,8 +4,8 @@
 //! the round starts early enough to end in time, and the cleaner seals the segment itself. So a tombstone removes its
 //! key's values within the lag, even if it is the last record that is ever written.
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::Timestamp;
+use ottla_storage_api::log::StorageError;
 
 use super::DirtyTombstones;
 use crate::log::Log;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_common::log::Omissions;
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{BatchHeader, BatchView, Record, empty_batch, rebuild_batch};
 

@@ -1,7 +1,7 @@
 //! The first phase of a cleaning round: builds the offset map from the dirty segments.
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use super::offset_map::OffsetMap;
 use super::range::SealedSegment;

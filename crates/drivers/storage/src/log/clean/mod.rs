@@ -46,8 +46,8 @@ mod transactions;
 
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{CleanReport, LogClean, StorageError, StorageErrorKind};
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::{CleanReport, LogClean, StorageError, StorageErrorKind};
 use parking_lot::MutexGuard;
 
 use self::filter::RecordFilter;

@@ -4,8 +4,9 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_common::log::{Omissions, StorageError};
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use crate::error::IoResultExt;
 use crate::files::bounds::IndexChecksum;

@@ -1,7 +1,7 @@
 //! Finds the tombstones that have not taken effect yet. A purge of the backup waits for them (ADR 0026).
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use super::records::{corrupt_batch, each_record};
 use crate::log::Log;

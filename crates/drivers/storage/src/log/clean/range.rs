@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_storage_api::log::StorageError;
 
 use super::{DirtyTombstones, Log};
 use crate::segment::{MAX_RELATIVE_OFFSET, Segment};

@@ -1,7 +1,7 @@
 //! Decodes the records of a batch for compaction.
 
-use ottla_common::log::StorageError;
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES, Record, RecordIter};
+use ottla_storage_api::log::StorageError;
 
 use crate::error::corrupt;
 use crate::segment::{BatchInfo, Segment};

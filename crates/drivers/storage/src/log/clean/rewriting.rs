@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ottla_common::log::{CleanerStats, StorageError};
+use ottla_storage_api::log::{CleanerStats, StorageError};
 
 use super::filter::{FilterResult, RecordFilter};
 use super::output::Output;

@@ -1,7 +1,7 @@
 //! The position and the I/O budget that let a cleaning round pause between two batches.
 
 use bytes::Bytes;
-use ottla_common::log::StorageError;
+use ottla_storage_api::log::StorageError;
 
 use super::range::SealedSegment;
 use super::records::corrupt_batch;

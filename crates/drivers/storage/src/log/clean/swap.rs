@@ -13,8 +13,9 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{Omissions, StorageError};
+use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::StorageError;
 
 use super::Log;
 use super::output::Output;

@@ -4,9 +4,9 @@
 //! whether a batch is aborted, before it reaches the transaction's marker.
 
 use ottla_collections::OrdMap;
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::{BatchHeader, TransactionResult};
+use ottla_storage_api::log::StorageError;
 
 use super::range::SealedSegment;
 use crate::index::AbortedEntry;

@@ -21,9 +21,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use ottla_common::log::{DamagedRange, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::{DamagedRange, StorageError};
 
 use self::repair::is_made_up;
 pub(crate) use self::scrub::LogScrubber;

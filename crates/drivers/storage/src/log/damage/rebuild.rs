@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::{ProducerTable, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{ProducerTable, StorageError, StorageErrorKind};
 
 use crate::coverage;
 use crate::disk::replace_file;

@@ -10,9 +10,9 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ottla_common::log::{LogRepair, StorageError};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{BatchHeader, HEADER_BYTES, batches, parse_header};
+use ottla_storage_api::log::{LogRepair, StorageError};
 
 use super::SaveCheckpoint;
 use crate::FileMode;

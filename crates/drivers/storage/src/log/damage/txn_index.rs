@@ -3,8 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_common::log::{ProducerTable, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{ProducerTable, StorageError};
 
 use crate::coverage;
 use crate::error::{IoResultExt, ignore_full_disk};

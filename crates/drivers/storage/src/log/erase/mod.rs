@@ -18,9 +18,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use ottla_common::log::{StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::BatchView;
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
 
 use self::pieces::Piece;
 use super::Log;

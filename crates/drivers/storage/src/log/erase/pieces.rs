@@ -8,8 +8,8 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use ottla_common::log::{ProducerTable, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{ProducerTable, StorageError};
 
 use super::{Source, cut};
 use crate::error::corrupt;

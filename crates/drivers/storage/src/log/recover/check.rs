@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::StorageError;
 
 use super::Recovery;
 use super::producers::{apply, replay};

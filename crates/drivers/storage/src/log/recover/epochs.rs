@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::StorageError;
 
 use super::Recovery;
 use super::producers::for_each_batch;

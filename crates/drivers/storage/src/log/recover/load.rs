@@ -1,9 +1,9 @@
 //! Loads the segments and their indexes, and finds the end of the last segment.
 
 use ottla_collections::OrdSet;
-use ottla_common::log::StorageError;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::BatchHeader;
+use ottla_storage_api::log::StorageError;
 
 use super::Recovery;
 use crate::coverage;

@@ -21,8 +21,8 @@ mod transactions;
 
 use std::path::{Path, PathBuf};
 
-use ottla_common::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
 
 pub(super) use self::producers::{apply, for_each_batch, latest_snapshot, replay};
 use super::listing::Listing;

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{ProducerState, ProducerTable, StorageError};
 use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_storage_api::log::{ProducerState, ProducerTable, StorageError};
 
 use super::Recovery;
 use crate::Disk;

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{ProducerTable, StorageError};
 use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_storage_api::log::{ProducerTable, StorageError};
 
 use super::Recovery;
 use super::producers::{for_each_batch, replay_selected};

@@ -9,12 +9,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_common::extension::remote::Remnant;
-use ottla_common::log::LogId;
-use ottla_common::remote::BackupRound;
-use ottla_common::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
+use ottla_extension::remote::Remnant;
+use ottla_protocol::ids::{LogId, NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::records::crc32c;
+use ottla_storage_api::remote::BackupRound;
+use ottla_storage_api::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
 use serde::{Deserialize, Serialize};
 
 use super::manifest::LogCopy;

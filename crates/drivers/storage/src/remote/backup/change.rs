@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::remote::Remnant;
+use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::LeaderEpoch;
 use serde::{Deserialize, Serialize};
 

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, StorageError};
-use ottla_common::remote::LogBackup;
-use ottla_common::remote::{BackupRound, MetadataBackup};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::LogBackup;
+use ottla_storage_api::remote::{BackupRound, MetadataBackup};
 
 use super::Backup;
 use super::catalog::{Catalog, LogKey, Metadata, Object, Stamp};

@@ -10,9 +10,8 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
-use ottla_common::remote::{BackupTime, LogBackup};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::remote::{BackupTime, LogBackup};
 
 use super::catalog::Stamp;
 use super::download::{within, without_records_below};

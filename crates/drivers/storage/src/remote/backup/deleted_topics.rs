@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_common::log::{DeletedTopic, LogId};
-use ottla_common::remote::{Completeness, RestorableTopic};
-use ottla_protocol::ids::{Timestamp, TopicId};
+use ottla_protocol::ids::{LogId, Timestamp, TopicId};
+use ottla_storage_api::log::DeletedTopic;
+use ottla_storage_api::remote::{Completeness, RestorableTopic};
 
 use super::catalog::{Catalog, CatalogLog, TopicKey};
 use super::manifest::LogManifest;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::remote::HistoryId;
+use ottla_storage_api::remote::HistoryId;
 
 use super::Backup;
 use super::catalog::{Catalog, HeldSegment};

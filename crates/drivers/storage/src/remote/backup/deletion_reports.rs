@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ottla_common::log::{DeletedLog, DeletedPartition, DeletedTopic, LogId};
-use ottla_common::remote::{BackupRound, Completeness, DeletedLogBackup, LastTransaction, LocalLog};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::records::TransactionResult;
+use ottla_storage_api::log::{DeletedLog, DeletedPartition, DeletedTopic};
+use ottla_storage_api::remote::{BackupRound, Completeness, DeletedLogBackup, LastTransaction, LocalLog};
 
 use super::catalog::{Catalog, TopicKey};
 use super::change::Change;

@@ -5,9 +5,9 @@ use std::ops::Range;
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use ottla_common::log::StorageErrorKind;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchView, HEADER_BYTES, batches, parse_header};
+use ottla_storage_api::log::StorageErrorKind;
 
 use super::Backup;
 use super::manifest::Part;

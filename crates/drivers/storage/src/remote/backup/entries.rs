@@ -5,9 +5,9 @@
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use ottla_common::log::StorageError;
-use ottla_common::remote::{BackupTime, HistoryId};
 use ottla_protocol::records::crc32c;
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::{BackupTime, HistoryId};
 use serde::{Deserialize, Serialize};
 
 use super::Backup;

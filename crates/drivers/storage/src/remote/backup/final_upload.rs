@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, StorageError, StorageErrorKind};
-use ottla_common::remote::{BackupRound, Lineage, LocalLog, LogBackup};
-use ottla_protocol::ids::{LeaderEpoch, PartitionId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId};
+use ottla_storage_api::log::{StorageError, StorageErrorKind};
+use ottla_storage_api::remote::{BackupRound, Lineage, LocalLog, LogBackup};
 
 use super::catalog::{Catalog, LogKey};
 use super::change::{Change, LogChange};

@@ -1,8 +1,8 @@
 //! Shows whether the cluster of a backup is running, without comparing the clocks of two machines.
 
 use bytes::Bytes;
-use ottla_common::remote::MAX_HEARTBEAT_INTERVAL_MS;
 use ottla_protocol::ids::Uuid;
+use ottla_storage_api::remote::MAX_HEARTBEAT_INTERVAL_MS;
 
 use super::Backup;
 use crate::remote::bucket::Outcome;

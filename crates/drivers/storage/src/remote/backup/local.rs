@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
-use ottla_common::log::{EpochCache, LogRead, Verification};
-use ottla_common::remote::LogBackup;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::batches;
+use ottla_storage_api::log::{EpochCache, LogRead, Verification};
+use ottla_storage_api::remote::LogBackup;
 
 use super::manifest::{LogManifest, Segment, fingerprint};
 use crate::log::{Destination, Log};

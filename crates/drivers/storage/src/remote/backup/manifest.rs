@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use ottla_common::log::EpochCache;
-use ottla_common::remote::RemoteSegment;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::{BatchHeader, crc32c};
+use ottla_storage_api::log::EpochCache;
+use ottla_storage_api::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
 use crate::remote::manifest::stem;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
-use ottla_common::log::{EpochCache, LogId};
-use ottla_common::remote::{Lineage, Link, RemoteSegment};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::crc32c;
+use ottla_storage_api::log::EpochCache;
+use ottla_storage_api::remote::{Lineage, Link, RemoteSegment};
 
 use super::Backup;
 use super::manifest::{LogManifest, Part};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, StorageError};
-use ottla_common::remote::{BackupSummary, BackupTime, HistoryId, RemoteSegment};
-use ottla_protocol::ids::{LeaderEpoch, Timestamp, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Timestamp, TopicId};
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::{BackupSummary, BackupTime, HistoryId, RemoteSegment};
 
 use super::Backup;
 use super::catalog::{Catalog, Point, UsedIds};
@@ -105,7 +105,7 @@ impl RestorePoint {
         &self.catalog.used_ids
     }
 
-    /// Returns [`MetadataBackup::defaults`](ottla_common::remote::MetadataBackup::defaults).
+    /// Returns [`MetadataBackup::defaults`](ottla_storage_api::remote::MetadataBackup::defaults).
     #[must_use]
     pub fn defaults(&self) -> BTreeMap<String, String> {
         self.catalog.metadata.as_ref().map(|metadata| metadata.defaults.clone()).unwrap_or_default()

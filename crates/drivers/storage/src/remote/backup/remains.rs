@@ -6,10 +6,10 @@
 
 use futures_util::{FutureExt as _, TryStreamExt as _};
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::remote::Remnant;
-use ottla_common::log::{LogId, StorageErrorKind};
-use ottla_protocol::ids::{Offset, PartitionId, TopicId};
+use ottla_extension::remote::Remnant;
+use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, batches};
+use ottla_storage_api::log::StorageErrorKind;
 
 use super::Backup;
 use super::catalog::{Catalog, CatalogLog};

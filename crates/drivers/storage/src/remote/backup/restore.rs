@@ -4,9 +4,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::{LogId, LogOpen, LogPrefix, LogRestart, LogState, LogWrite, PendingBatch};
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp, Uuid};
 use ottla_protocol::records::{EndTxn, TransactionResult, batches, end_txn_batch};
+use ottla_storage_api::log::{LogOpen, LogPrefix, LogRestart, LogState, LogWrite, PendingBatch};
 
 use super::Backup;
 use super::plan::{Loss, PartitionPlan};

@@ -4,9 +4,9 @@
 //! ends where the restore rolls it: after `segment.bytes`, or before a batch that is `segment.ms` newer than its first.
 //! A binary search over the parts finds a timestamp, so only a few of them are downloaded.
 
-use ottla_common::log::LogConfig;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{BatchHeader, batches};
+use ottla_storage_api::log::LogConfig;
 
 use super::Backup;
 use super::manifest::Part;

@@ -3,8 +3,7 @@
 //! Such a cluster has the right history id, and soon has higher metadata offsets than the backup. But its metadata log
 //! has another batch at the offset that the backup has reached.
 
-use ottla_common::log::LogId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 
 use super::Backup;
 use super::catalog::Catalog;

@@ -7,9 +7,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_common::log::DeletedTopic;
-use ottla_common::remote::Completeness;
 use ottla_protocol::ids::NodeId;
+use ottla_storage_api::log::DeletedTopic;
+use ottla_storage_api::remote::Completeness;
 use serde::{Deserialize, Serialize};
 
 use super::manifest::LogCopy;

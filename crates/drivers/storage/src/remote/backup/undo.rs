@@ -1,9 +1,9 @@
 //! Reads what a restore point has of a deleted topic (ADR 0037).
 
 use ottla_collections::OrdSet;
-use ottla_common::log::DeletedTopic;
-use ottla_common::remote::Completeness;
 use ottla_protocol::ids::{NodeId, PartitionId, ProducerId, TopicId};
+use ottla_storage_api::log::DeletedTopic;
+use ottla_storage_api::remote::Completeness;
 
 use super::point::RestorePoint;
 use super::tombstone::{Sources, Tombstone};

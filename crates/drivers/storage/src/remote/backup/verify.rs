@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_common::log::StorageErrorKind;
+use ottla_storage_api::log::StorageErrorKind;
 
 use super::Backup;
 use super::catalog::{Catalog, Object};

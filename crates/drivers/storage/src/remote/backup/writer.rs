@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::StorageErrorKind;
-use ottla_common::remote::LogBackup;
-use ottla_common::remote::{
+use ottla_storage_api::log::StorageErrorKind;
+use ottla_storage_api::remote::LogBackup;
+use ottla_storage_api::remote::{
     BackupJob, BackupProgress, BackupRound, BackupStep, HistoryId, MetadataBackup, SegmentDeletion,
 };
 

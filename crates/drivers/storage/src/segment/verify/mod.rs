@@ -13,9 +13,9 @@ use std::ops::{Range, RangeBounds};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_common::log::EpochCache;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchError, BatchHeader, MAGIC};
+use ottla_storage_api::log::EpochCache;
 
 use self::cases::{Evidence, Verdict, ordinary_batch};
 use super::scan::{BatchInfo, BatchScanner, Step};

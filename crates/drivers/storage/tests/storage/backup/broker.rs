@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
-use ottla_common::log::{DeletedLog, DeletedPartition, DeletedTopic, LogConfig, LogId};
-use ottla_common::remote::{
-    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, DeletedLogBackup,
-    HistoryId, Lineage, LocalLog, LogBackup, MetadataBackup, RemoteJob, RemoteOutcome,
-};
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
 use ottla_storage::LogManager;
 use ottla_storage::remote::{At, Backup, Outcome, RemoteConfig, RemoteStorage};
+use ottla_storage_api::log::{DeletedLog, DeletedPartition, DeletedTopic, LogConfig};
+use ottla_storage_api::remote::{
+    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, DeletedLogBackup,
+    HistoryId, Lineage, LocalLog, LogBackup, MetadataBackup, RemoteJob, RemoteOutcome,
+};
 
 use super::bucket::{Inline, MemoryBucket, at_once};
 use crate::support::{Harness, append_to, at, open_request, pending};

@@ -1,8 +1,8 @@
 //! The last records of deleted topics, and when they leave the store again.
 
-use ottla_common::log::LogConfig;
-use ottla_common::remote::{Completeness, LocalLog};
 use ottla_storage::remote::At;
+use ottla_storage_api::log::LogConfig;
+use ottla_storage_api::remote::{Completeness, LocalLog};
 
 use super::broker::{Broker, ROUND_MS};
 use super::{stores, with_records};

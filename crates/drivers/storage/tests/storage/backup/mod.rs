@@ -8,11 +8,11 @@ mod retention;
 
 use std::collections::BTreeMap;
 
-use ottla_common::log::{LogClean, LogConfig, LogId};
-use ottla_common::remote::{BackupStep, HistoryId};
-use ottla_protocol::ids::{Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, Timestamp, Uuid};
 use ottla_protocol::records::crc32c;
 use ottla_storage::remote::{At, SelectError};
+use ottla_storage_api::log::{LogClean, LogConfig};
+use ottla_storage_api::remote::{BackupStep, HistoryId};
 use proptest::collection::vec;
 use proptest::prelude::*;
 

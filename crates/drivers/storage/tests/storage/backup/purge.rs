@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use futures_util::TryStreamExt as _;
-use ottla_common::extension::remote::Remnant;
-use ottla_common::log::LogConfig;
-use ottla_common::remote::HistoryId;
+use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::{Timestamp, Uuid};
 use ottla_protocol::records::{BatchBuilder, Compression, batches};
 use ottla_storage::remote::{At, Backup, UsedIds};
+use ottla_storage_api::log::LogConfig;
+use ottla_storage_api::remote::HistoryId;
 
 use super::broker::Broker;
 use super::bucket::{MemoryBucket, at_once};

@@ -1,8 +1,8 @@
 //! The prediction of what retention deletes from a restored log.
 
-use ottla_common::log::LogConfig;
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::remote::{At, Expiry};
+use ottla_storage_api::log::LogConfig;
 
 use super::broker::{Broker, ROUND_MS};
 use super::bucket::at_once;

@@ -1,11 +1,11 @@
 //! Recovery compares a log with its `ottla.bounds`, and is safe without that file (ADR 0030).
 
-use ottla_common::log::{LogConfig, LogId, LogRepair};
-use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId, Timestamp};
 use ottla_protocol::records::BatchBuilder;
 use ottla_storage::damage::Found;
 use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, FaultPlan, Operation};
+use ottla_storage_api::log::{LogConfig, LogRepair};
 
 use super::fixture::{END, Harm, Moment, Replica, Topic};
 use crate::support::*;

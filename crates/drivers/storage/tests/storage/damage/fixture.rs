@@ -6,13 +6,13 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    AbortedTransaction, CleanupPolicy, LogConfig, LogRead, LogRepair, LogScrub, LogState, OffsetQuery, StorageError,
-    StorageErrorKind, Verification,
-};
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, ProducerBatch, TransactionResult, batches};
 use ottla_storage::{CrashKind, Disk as _, FileMode, LogManager, MemDisk};
+use ottla_storage_api::log::{
+    AbortedTransaction, CleanupPolicy, LogConfig, LogRead, LogRepair, LogScrub, LogState, OffsetQuery, StorageError,
+    StorageErrorKind, Verification,
+};
 
 use crate::support::*;
 

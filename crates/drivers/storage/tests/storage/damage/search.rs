@@ -1,7 +1,7 @@
 //! A lookup by timestamp in a damaged log fails or has the right result.
 
-use ottla_common::log::{LogSearch, OffsetQuery};
 use ottla_protocol::ids::Timestamp;
+use ottla_storage_api::log::{LogSearch, OffsetQuery};
 
 use super::fixture::{END, Harm, Moment, Replica, Topic};
 use crate::support::*;

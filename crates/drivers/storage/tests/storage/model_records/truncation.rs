@@ -1,8 +1,8 @@
 //! Truncation operations of the model.
 
-use ottla_common::log::{LogState, StorageError, StorageErrorKind};
 use ottla_protocol::ids::Offset;
 use ottla_storage::{CrashKind, FaultPlan};
+use ottla_storage_api::log::{LogState, StorageError, StorageErrorKind};
 use proptest::prelude::*;
 
 use super::{Model, Op, Outcome, Spec, Stored, Truncation, plain};

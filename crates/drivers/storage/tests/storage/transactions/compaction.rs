@@ -2,9 +2,9 @@
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
-use ottla_common::log::StorageErrorKind;
 use ottla_protocol::records::empty_batch;
 use ottla_storage::{FaultPlan, Operation};
+use ottla_storage_api::log::StorageErrorKind;
 
 use super::*;
 use crate::clean::{CRASH_KINDS, RETENTION_MS};

@@ -2,8 +2,8 @@
 
 use std::io::IoSlice;
 
-use ottla_common::log::LogScrub;
 use ottla_storage::FileMode;
+use ottla_storage_api::log::LogScrub;
 
 use super::*;
 

@@ -1,6 +1,7 @@
 //! A log knows which tombstones and markers it lacks (ADR 0046).
 
-use ottla_common::log::{LogRepair, LogWrite, Omissions};
+use ottla_extension::omissions::Omissions;
+use ottla_storage_api::log::{LogRepair, LogWrite};
 
 use super::*;
 use crate::clean::{CRASH_KINDS, RETENTION_MS};

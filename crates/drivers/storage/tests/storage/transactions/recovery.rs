@@ -2,8 +2,8 @@
 
 use std::io::IoSlice;
 
-use ottla_common::log::{StorageErrorKind, Verification};
 use ottla_storage::{FaultPlan, FileMode};
+use ottla_storage_api::log::{StorageErrorKind, Verification};
 
 use super::*;
 

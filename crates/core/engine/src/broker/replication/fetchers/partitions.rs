@@ -4,8 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{BrokerEpoch, NodeId};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId};
 use ottla_protocol::messages::RequestBody;
 
 use super::Fetcher;

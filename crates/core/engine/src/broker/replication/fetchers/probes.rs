@@ -8,8 +8,7 @@
 //! broker with outdated metadata misses followers that have moved on to its successor, and that have seen no failure.
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{BrokerEpoch, NodeId};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId};
 use ottla_protocol::messages::fetch_request::ReplicaState;
 use ottla_protocol::messages::{FetchRequest, RequestBody};
 

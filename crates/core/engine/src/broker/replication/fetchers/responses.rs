@@ -1,12 +1,12 @@
 //! Handles a leader's responses to the replica fetcher.
 
 use bytes::Bytes;
-use ottla_common::extension::tags::OMISSIONS_TAG;
-use ottla_common::log::{LogId, OffsetAndEpoch};
+use ottla_extension::tags::OMISSIONS_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
+use ottla_storage_api::log::OffsetAndEpoch;
 
 use super::partitions::is_throttled;
 use super::{BoundQuery, FetchedPartition, Fetcher, Fetchers, InFlight, LogBound, backoff_delays};

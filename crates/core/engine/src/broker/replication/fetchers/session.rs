@@ -7,8 +7,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
+use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId};
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
 

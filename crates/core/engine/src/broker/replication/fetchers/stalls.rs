@@ -7,7 +7,7 @@
 //! soon.
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use crate::primitives::time::Mono;
 

@@ -6,8 +6,8 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::Ticket;
 
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::primitives::disk_progress::{DiskProgress, PendingJob, ReadId, ReadInFlight};

@@ -5,8 +5,7 @@
 //! often delayed too. Some brokers follow only one leader.
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, Uuid};
 
 use super::sample::Sample;
 use crate::primitives::hold_down::HoldDown;

@@ -13,8 +13,7 @@
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{LogId, NodeId, Offset};
 
 use super::sample::{SAMPLES_PER_TIMEOUT, Sample};
 use crate::primitives::hold_down::HoldDown;

@@ -24,9 +24,9 @@ mod saturation;
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::status::BrokerCondition;
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_extension::status::BrokerCondition;
+use ottla_protocol::ids::{LogId, NodeId, Uuid};
+use ottla_storage_api::log::Ticket;
 
 use super::fetchers::Fetchers;
 use crate::broker::shared::{BrokerState, Shared};

@@ -26,8 +26,8 @@
 mod transitions;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{LogId, Ticket};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::Ticket;
 
 use super::dir_assignments::Assignment;
 use crate::broker::storage::tiered;

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, LogDirUsage, LogId};
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
+use ottla_storage_api::log::{DiskJob, LogDirUsage};
 
 use super::{Reason, State, Withdrawals};
 use crate::broker::channel::Purpose;

@@ -8,10 +8,11 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::extension::positions::{PositionQuery, Positions};
-use ottla_common::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
-use ottla_common::log::{LogId, StorageError};
+use ottla_extension::positions::{PositionQuery, Positions};
+use ottla_extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::ReadShareGroupStateSummaryResponse;
+use ottla_storage_api::log::StorageError;
 
 use crate::api::{Api as _, ShareStateBody, TransactionBody};
 use crate::broker::shared::Shared;

@@ -2,7 +2,8 @@
 
 use core::ops::RangeInclusive;
 
-use ottla_common::log::{CleanReport, DiskJob, LogClean, LogId, StorageError, StorageErrorKind};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{CleanReport, DiskJob, LogClean, StorageError, StorageErrorKind};
 
 use super::Cleaner;
 use crate::broker::shared::Shared;

@@ -25,7 +25,7 @@ mod jobs;
 use alloc::collections::VecDeque;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use crate::context::{Timer, Timers};
 use crate::primitives::time::Mono;

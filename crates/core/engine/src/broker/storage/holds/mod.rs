@@ -13,11 +13,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::positions::HeldTopic;
-use ottla_common::log::{DiskJob, LogDirUsage, LogId, Ticket};
+use ottla_extension::positions::HeldTopic;
 use ottla_planner::Disk;
-use ottla_protocol::ids::{Offset, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, Offset, TopicId, Uuid};
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::{DiskJob, LogDirUsage, Ticket};
 
 use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};

@@ -9,9 +9,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::positions::{HeldTopic, Position, PositionQuery, Positions};
-use ottla_common::extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
-use ottla_common::log::LogId;
+use ottla_extension::positions::{HeldTopic, Position, PositionQuery, Positions};
+use ottla_extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::{ReadShareGroupStateSummaryRequest, RequestBody, ResponseBody};
 
 use crate::calls::leader_calls::{CallItem, LeaderCalls};

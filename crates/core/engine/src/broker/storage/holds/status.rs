@@ -3,10 +3,11 @@
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::problem::{HoldProblem, HoldingDir, NodeProblem};
-use ottla_common::log::{DiskJob, Forecast, StorageError, Ticket};
+use ottla_extension::forecast::Forecast;
+use ottla_extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
 use ottla_protocol::ids::{TopicId, Uuid};
+use ottla_storage_api::log::{DiskJob, StorageError, Ticket};
 
 use super::{HeldLog, Holds};
 use crate::broker::storage::log_dirs::LogDirs;

@@ -8,7 +8,7 @@
 //! the report cannot be taken for its own.
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use crate::interface::event::PartitionName;
 

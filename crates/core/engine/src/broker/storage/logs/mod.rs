@@ -8,9 +8,9 @@ mod deletions;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::{DiskJob, LogId, ScannedLog};
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{LogId, TopicId};
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::{DiskJob, ScannedLog};
 
 use crate::config::TopicConfig;
 use crate::context::Context;

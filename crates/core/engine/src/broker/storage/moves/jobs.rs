@@ -2,7 +2,8 @@
 
 use core::ops::{Bound, RangeInclusive};
 
-use ottla_common::log::{DiskJob, LogId, LogMove, MoveReport, MoveStep, StorageError, StorageErrorKind};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{DiskJob, LogMove, MoveReport, MoveStep, StorageError, StorageErrorKind};
 
 use super::{Moves, Phase};
 use crate::broker::shared::Shared;

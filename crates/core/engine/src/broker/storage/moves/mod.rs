@@ -25,8 +25,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, MoveProgress, MoveStep, ScannedFuture, StorageError};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::{MoveProgress, MoveStep, ScannedFuture, StorageError};
 
 use crate::context::Context;
 use crate::interface::event::{Cause, EventKind, MoveChange, PartitionName};

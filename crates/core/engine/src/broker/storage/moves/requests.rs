@@ -2,10 +2,10 @@
 
 use alloc::format;
 
-use ottla_common::log::LogDirUsage;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, Uuid};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
+use ottla_storage_api::log::LogDirUsage;
 
 use super::{Directory, Moves};
 use crate::api::map_replica_moves;

@@ -13,9 +13,9 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, StorageError, Ticket, bytes_until_excess, retained_until};
-use ottla_common::remote::{Link, RemoteOutcome, RemoteSegment, SegmentState};
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
+use ottla_storage_api::log::{StorageError, Ticket, bytes_until_excess, retained_until};
+use ottla_storage_api::remote::{Link, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::segments::LogSegments;
 use super::status::has_store_failed;
@@ -301,8 +301,8 @@ fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, l
 
 #[cfg(test)]
 mod tests {
-    use ottla_common::log::{EpochCache, LogState};
     use ottla_protocol::ids::{NodeId, Timestamp, Uuid};
+    use ottla_storage_api::log::{EpochCache, LogState};
 
     use super::*;
     use crate::replica::tests::{empty_log, open_replica};

@@ -3,8 +3,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteSegment, SegmentDeletion};
 use ottla_protocol::ids::Uuid;
+use ottla_storage_api::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteSegment, SegmentDeletion};
 
 use crate::context::Context;
 use crate::metadata::Image;

@@ -6,8 +6,8 @@
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
-use ottla_common::log::Ticket;
-use ottla_common::remote::{RemoteJob, RemoteReport, RemoteSegment};
+use ottla_storage_api::log::Ticket;
+use ottla_storage_api::remote::{RemoteJob, RemoteReport, RemoteSegment};
 
 use super::ids::Ids;
 use super::start;

@@ -27,11 +27,11 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{LogId, Ticket, UploadBacklog};
-use ottla_common::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport};
-use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, TopicId};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::log::{Ticket, UploadBacklog};
+use ottla_storage_api::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport};
 
 pub use self::backups::BackupStatus;
 use self::backups::{Backups, DeletedLogs};

@@ -6,8 +6,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::StorageError;
-use ottla_common::remote::{RemoteJob, RemoteOutcome, RemoteSegment};
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::{RemoteJob, RemoteOutcome, RemoteSegment};
 
 use super::retries::{back_off, has_lasted};
 use super::status::{Operation, has_store_failed};

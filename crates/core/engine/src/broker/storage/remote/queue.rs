@@ -6,7 +6,7 @@
 use alloc::collections::VecDeque;
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
+use ottla_protocol::ids::LogId;
 
 use super::retries::back_off;
 use crate::context::{Context, RemoteTimer};

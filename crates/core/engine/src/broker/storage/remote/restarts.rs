@@ -8,9 +8,9 @@
 
 use alloc::sync::Arc;
 
-use ottla_common::log::{LogId, StorageError, Ticket};
-use ottla_common::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
+use ottla_storage_api::log::{StorageError, Ticket};
+use ottla_storage_api::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::retries::back_off;
 use super::segments::Segments;

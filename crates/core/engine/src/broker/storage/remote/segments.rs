@@ -5,9 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::LogId;
-use ottla_common::remote::{RemoteRecord, RemoteSegment, SegmentState};
-use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId, Uuid};
+use ottla_storage_api::remote::{RemoteRecord, RemoteSegment, SegmentState};
 
 use crate::metadata::Image;
 

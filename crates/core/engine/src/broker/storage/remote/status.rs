@@ -5,9 +5,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::problem::{Awaited, BackupProblem, NodeProblem};
-use ottla_common::log::{LogId, LogRead, StorageError, StorageErrorKind};
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
+use ottla_extension::problem::{Awaited, BackupProblem, NodeProblem};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::log::{LogRead, StorageError, StorageErrorKind};
+use ottla_storage_api::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
 use super::backups::BackupStatus;
 use super::retries::back_off;

@@ -11,17 +11,18 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, RemoteSegment, SegmentState, metadata_partition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP};
-use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{FetchRequest, ListOffsetsRequest, ProduceRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{BatchBuilder, BatchView, MAX_DECOMPRESSED_BYTES, NewRecord, RecordIter, batches};
+use ottla_storage_api::remote::{
+    REMOTE_LOG_METADATA_TOPIC, RemoteRecord, RemoteSegment, SegmentState, metadata_partition,
+};
 
 use super::segments::Segments;
 use crate::calls::leader_calls::{CallItem, LeaderCalls};

@@ -12,9 +12,9 @@
 
 use alloc::sync::Arc;
 
-use ottla_common::log::{DiskJob, LogId, StorageError, Ticket, Upload as NextUpload, UploadBacklog, UploadQuery};
-use ottla_common::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_storage_api::log::{DiskJob, StorageError, Ticket, Upload as NextUpload, UploadBacklog, UploadQuery};
+use ottla_storage_api::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::deletions::expire;
 use super::retries::back_off;

@@ -8,16 +8,16 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{
-    DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket, Verification,
-};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 use ottla_protocol::records::{BatchBuilder, BatchHeader, batches};
+use ottla_storage_api::log::{
+    DamagedRange, DiskJob, LogRead, LogRepair, ReadSlice, StorageError, Ticket, Verification,
+};
 
 use super::{Repairs, report_damage};
 use crate::broker::shared::Shared;

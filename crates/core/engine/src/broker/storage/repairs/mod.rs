@@ -15,9 +15,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::problem::{DamageProblem, Outlook};
-use ottla_common::log::{DamagedRange, LogDamage, LogId};
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_extension::problem::{DamageProblem, Outlook};
+use ottla_protocol::ids::{LogId, Offset, Uuid};
+use ottla_storage_api::log::{DamagedRange, LogDamage};
 
 use self::attempt::Attempt;
 use crate::broker::shared::Shared;

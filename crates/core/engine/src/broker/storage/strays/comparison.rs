@@ -10,16 +10,16 @@
 
 use alloc::vec;
 
-use ottla_common::log::{LogId, StrayLog, StrayPart};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::LeaderEpoch;
+use ottla_protocol::ids::{LeaderEpoch, LogId};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::{BatchHeader, parse_header};
+use ottla_storage_api::log::{StrayLog, StrayPart};
 
 /// What to do next about a stray.
 #[derive(Debug, Clone, Copy)]

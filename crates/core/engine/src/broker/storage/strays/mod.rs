@@ -8,9 +8,9 @@
 mod comparison;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DiskJob, StrayId, StrayLog, StrayPart};
 use ottla_protocol::ids::BrokerEpoch;
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::{DiskJob, StrayId, StrayLog, StrayPart};
 
 use self::comparison::{Query, Step};
 use crate::broker::shared::{BrokerState, Shared};

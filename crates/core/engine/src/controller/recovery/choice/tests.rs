@@ -1,6 +1,6 @@
 //! Tests of the comparison, on examples and on generated histories.
 
-use ottla_common::random::split_mix;
+use ottla_random::split_mix;
 use proptest::prelude::*;
 
 use super::*;

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_storage_api::log::{DerivedStateWriter, EpochCache, LogState, ProducerTable};
 
 use crate::replica::Replica;
 use crate::replica::tests::{empty_log, open_replica};

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ids::Offset;
+use ottla_storage_api::log::DiskJob;
 
 use super::log::{Deletion, Log};
 use crate::interface::effect::Effect;

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::mirror::Access;
+use ottla_extension::mirror::Access;
 use ottla_protocol::ids::TopicId;
 
 use super::{Assignor, ConsumerGroup, Context, Member, Settings};

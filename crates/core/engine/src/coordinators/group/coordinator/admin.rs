@@ -5,7 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::{MONITORED_GROUPS_TAG, UNMONITORED_GROUPS_TAG};
+use ottla_extension::tags::{MONITORED_GROUPS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;

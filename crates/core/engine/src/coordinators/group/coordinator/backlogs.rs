@@ -11,10 +11,9 @@ use core::mem::discriminant;
 use core::ops::Range;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::share::progress_group;
-use ottla_common::log::LogId;
+use ottla_extension::share::progress_group;
 use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{OffsetFetchRequest, RequestBody, ResponseBody};
 

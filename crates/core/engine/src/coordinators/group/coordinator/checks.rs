@@ -5,9 +5,8 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::config::topic::hold::Hold;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, TopicId};
+use ottla_config::topic::hold::Hold;
+use ottla_protocol::ids::{LogId, Offset, TopicId};
 
 /// A check for expired offsets in progress.
 #[derive(Debug, Default)]

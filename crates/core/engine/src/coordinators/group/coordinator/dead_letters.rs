@@ -6,9 +6,8 @@
 use alloc::sync::Arc;
 use core::ops::{Bound, Range};
 
-use ottla_common::extension::problem::{NodeProblem, WaitingDeadLetters};
-use ottla_common::log::LogId;
-use ottla_protocol::ids::{Offset, PartitionName};
+use ottla_extension::problem::{NodeProblem, WaitingDeadLetters};
+use ottla_protocol::ids::{LogId, Offset, PartitionName};
 
 use super::backlogs::Purpose;
 use super::checks::{Count, DeadLetterCounts};

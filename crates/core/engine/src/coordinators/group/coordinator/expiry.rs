@@ -11,10 +11,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::{Bound, Range};
 
-use ottla_common::log::LogId;
-use ottla_common::memory::Usage;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
+use ottla_storage_api::memory::Usage;
 
 use super::Groups;
 use super::backlogs::Purpose;

@@ -5,7 +5,7 @@
 
 use alloc::sync::Arc;
 
-use ottla_common::extension::loss::{KnownLoss, Loss};
+use ottla_extension::loss::{KnownLoss, Loss};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;

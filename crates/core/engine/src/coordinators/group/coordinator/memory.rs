@@ -7,11 +7,11 @@
 //! assignments as for its members, so that its rebalance can finish. A rejected client gets COORDINATOR_NOT_AVAILABLE
 //! and retries.
 
-use ottla_common::memory::{StateKind, Usage};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::{JoinGroupRequest, SyncGroupRequest};
+use ottla_storage_api::memory::{StateKind, Usage};
 
 use super::Groups;
 use super::group::Group;

@@ -43,11 +43,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::memory::StateKind;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::DeleteGroupsResponse;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
+use ottla_storage_api::memory::StateKind;
 
 use crate::api::{Api, GroupBody};
 use crate::calls::verifier::Verifier;

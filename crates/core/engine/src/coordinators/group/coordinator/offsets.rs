@@ -3,8 +3,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_common::extension::mirror::MirrorId;
-use ottla_common::extension::tags::BRIEF_RESPONSE_TAG;
+use ottla_extension::mirror::MirrorId;
+use ottla_extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;

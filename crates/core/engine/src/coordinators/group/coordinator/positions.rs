@@ -3,9 +3,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::extension::positions::HeldTopic;
-use ottla_common::log::LogId;
-use ottla_protocol::ids::TopicId;
+use ottla_extension::positions::HeldTopic;
+use ottla_protocol::ids::{LogId, TopicId};
 
 use super::group::Group;
 use super::{GroupCoordinator, Groups};

@@ -5,8 +5,8 @@
 //! uncommitted changes are not affected.
 
 use ottla_collections::OrdSet;
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::ResponseBody;
 
 use super::completion::Completion;

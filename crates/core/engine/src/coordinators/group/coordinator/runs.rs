@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::tags::{BRIEF_RESPONSE_TAG, RESTARTS_TAG};
+use ottla_extension::tags::{BRIEF_RESPONSE_TAG, RESTARTS_TAG};
 use ottla_protocol::messages::OffsetFetchResponse;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::offset_fetch_response::{OffsetFetchResponseGroup, OffsetFetchResponseTopics};

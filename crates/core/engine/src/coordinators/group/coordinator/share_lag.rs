@@ -8,10 +8,9 @@ use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::LATEST_TIMESTAMP;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponseGroup as GroupResult,

@@ -6,7 +6,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::OWN_COMMIT_TAG;
+use ottla_extension::tags::OWN_COMMIT_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Timestamp;

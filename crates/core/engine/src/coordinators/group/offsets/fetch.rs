@@ -16,7 +16,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use ottla_common::extension::tags::LIST_UNCOMMITTED_TAG;
+use ottla_extension::tags::LIST_UNCOMMITTED_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};

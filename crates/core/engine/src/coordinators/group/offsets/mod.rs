@@ -14,8 +14,8 @@ use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::extension::loss::KnownLoss;
-use ottla_common::extension::tags::OWN_COMMIT_TAG;
+use ottla_extension::loss::KnownLoss;
+use ottla_extension::tags::OWN_COMMIT_TAG;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};

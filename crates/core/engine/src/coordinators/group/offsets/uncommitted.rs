@@ -10,7 +10,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
-use ottla_common::extension::tags::UNCOMMITTED_TOPICS_TAG;
+use ottla_extension::tags::UNCOMMITTED_TOPICS_TAG;
 use ottla_protocol::messages::OffsetCommitValue;
 
 /// Bounds the names that one connection or one offset holds. It is enough for 100 names of 40 bytes.

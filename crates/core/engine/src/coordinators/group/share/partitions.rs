@@ -12,10 +12,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::LogId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{Offset, PartitionId, TopicId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId};
 use ottla_protocol::messages::share_group_state_partition_metadata_value::{TopicInfo, TopicPartitionsInfo};
 use ottla_protocol::messages::{ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue};
 

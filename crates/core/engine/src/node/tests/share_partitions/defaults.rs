@@ -1,7 +1,7 @@
 //! A share group without configs drops no record.
 
 use ottla_access::acl::{Operation, PatternType, Permission, ResourceType};
-use ottla_common::extension::share::progress_group;
+use ottla_extension::share::progress_group;
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest, ShareGroupHeartbeatRequest};

@@ -3,8 +3,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::ErrorCode;
+use ottla_storage_api::log::{DiskJob, StorageErrorKind};
 
 use super::*;
 

@@ -12,15 +12,15 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::extension::problem::NodeProblem;
-use ottla_common::log::{DiskJob, LogId};
+use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
 use ottla_protocol::messages::{
     DeleteRecordsRequest, FindCoordinatorRequest, ResponseBody, ShareFetchRequest, ShareFetchResponse,
 };
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch, values};
 use super::groups::code;

@@ -10,7 +10,6 @@ use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
@@ -19,6 +18,7 @@ use ottla_protocol::messages::{
     InitProducerIdRequest, ProduceRequest, ResponseBody,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, ControlType, NewRecord, ProducerBatch};
+use ottla_storage_api::log::DiskJob;
 
 use super::driver::TestNode;
 use super::groups::code;

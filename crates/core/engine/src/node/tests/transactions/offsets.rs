@@ -2,13 +2,13 @@
 
 use alloc::vec;
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, TxnOffsetCommitRequest};
+use ottla_storage_api::log::DiskJob;
 
 use super::super::groups::{code_of, commit_of, committed, delete, deleted, stable_single_member};
 use super::super::uncommitted_topics::{look_up, uncommitted};

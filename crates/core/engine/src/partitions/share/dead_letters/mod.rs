@@ -13,10 +13,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::extension::problem::{Awaited, ShareProblem};
-use ottla_common::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification};
+use ottla_extension::problem::{Awaited, ShareProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
+use ottla_storage_api::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket, Verification};
 
 use super::partition::DEAD_LETTER_ALARM_FAILURES;
 use super::window::State;

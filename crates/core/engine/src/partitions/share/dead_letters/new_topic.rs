@@ -3,8 +3,8 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_common::config::topic::hold::{HOLD_GROUPS, Hold};
-use ottla_common::extension::share::progress_group;
+use ottla_config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_extension::share::progress_group;
 
 use crate::config::share_partition::{DEAD_LETTERS_ALLOWED, DeadLetterTopic};
 use crate::config::{TopicConfig, topic};

@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdSet;
-use ottla_common::log::{LogId, Ticket};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{ProduceRequest, RequestBody, ResponseBody};
 use ottla_protocol::records::TargetCompression;
+use ottla_storage_api::log::Ticket;
 
 use crate::calls::leader_calls::CallItem;
 use crate::calls::persister::SharePartitionKey;

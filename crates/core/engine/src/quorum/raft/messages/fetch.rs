@@ -3,7 +3,7 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::HUNG_NODE_TAG;
+use ottla_extension::tags::HUNG_NODE_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, fetch_request, fetch_response};

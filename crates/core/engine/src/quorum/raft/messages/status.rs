@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_common::extension::quorum::MemberStatus;
-use ottla_common::extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
+use ottla_extension::quorum::MemberStatus;
+use ottla_extension::tags::{MEMBER_STATUS_TAG, WANTS_MEMBER_STATUS_TAG};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::{FetchRequest, FetchResponse};

@@ -3,7 +3,7 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_common::extension::tags::IF_NEEDED_TAG;
+use ottla_extension::tags::IF_NEEDED_TAG;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::voters_record::{self, Voter};
 use ottla_protocol::messages::{

@@ -7,12 +7,12 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_common::log::{DiskJob, DiskReport, LogId, StartupScan, StorageError, StorageErrorKind};
-use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::api_versions_response::SupportedFeatureKey;
 use ottla_protocol::messages::{
     AddRaftVoterResponse, ApiVersionsResponse, MetadataRecord, RequestBody, ResponseBody, TopicRecord,
 };
+use ottla_storage_api::log::{DiskJob, DiskReport, StartupScan, StorageError, StorageErrorKind};
 
 use super::disk::Disk;
 use crate::config::{MetadataLogConfig, NodeConfig};

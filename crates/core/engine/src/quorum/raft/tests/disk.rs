@@ -4,13 +4,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
-use ottla_common::log::{
-    AppendReport, DerivedStateWriter, DiskJob, DiskReport, EpochCache, FlushReport, LogId, LogRead, LogState, LogWrite,
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Uuid};
+use ottla_protocol::records::{BatchView, EndTxn, Records, end_txn_coordinator_epoch, patch};
+use ottla_storage_api::log::{
+    AppendReport, DerivedStateWriter, DiskJob, DiskReport, EpochCache, FlushReport, LogRead, LogState, LogWrite,
     OffsetQuery, ProducerTable, ReadSlice, SnapshotBytes, StartupScan, StorageError, StorageErrorKind,
     TimestampAndOffset, Verification,
 };
-use ottla_protocol::ids::{LeaderEpoch, Offset, Uuid};
-use ottla_protocol::records::{BatchView, EndTxn, Records, end_txn_coordinator_epoch, patch};
 
 pub(crate) const LOG_DIR: Uuid = Uuid::from_u128(0xf0_1d_e2 << 64);
 
@@ -136,7 +136,8 @@ impl Disk {
 
         for bytes in kept {
             let header = *BatchView::parse(&bytes).unwrap().header();
-            let batch = ottla_common::log::PendingBatch::parse(bytes, header.base_offset, header.leader_epoch.unwrap());
+            let batch =
+                ottla_storage_api::log::PendingBatch::parse(bytes, header.base_offset, header.leader_epoch.unwrap());
             self.append(LogWrite::new(LogId::METADATA, Vec::from_iter(batch), Default::default()));
         }
     }

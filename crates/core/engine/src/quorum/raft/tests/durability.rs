@@ -1,10 +1,10 @@
 //! Tests that a member's messages depend only on state that survives a crash.
 
-use ottla_common::log::DiskJob;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::DiskJob;
 
 use super::disk::Disk;
 use super::member::{Member, batch, led_by, state, vote};

@@ -3,11 +3,11 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::{DiskJob, DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{LogId, NodeId, Offset};
 use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord};
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{DiskJob, DiskReport, StorageError, StorageErrorKind};
 
 use super::disk::Disk;
 use super::member::{CLUSTER, Member, batch, endpoint, key, led_by, listener, state, vote};

@@ -5,9 +5,9 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::DiskJob;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord, voters_record};
+use ottla_storage_api::log::DiskJob;
 
 use super::disk::Disk;
 use crate::config::NodeConfig;

@@ -4,11 +4,11 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_common::log::{DiskJob, SnapshotBytes};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::records::Records;
+use ottla_storage_api::log::{DiskJob, SnapshotBytes};
 
 use super::disk::Disk;
 use super::member::{Member, batch, led_by, state};

@@ -9,11 +9,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_common::log::{DeletedLog, DeletedTopic, DiskJob, LogId};
-use ottla_common::remote::{
+use ottla_protocol::ids::{LogId, NodeId, ProducerId, Timestamp, TopicId, Uuid};
+use ottla_storage_api::log::{DeletedLog, DeletedTopic, DiskJob};
+use ottla_storage_api::remote::{
     BackupProgress, BackupRound, Completeness, DeletedLogBackup, LastTransaction, LocalLog, RestorableTopic,
 };
-use ottla_protocol::ids::{NodeId, ProducerId, Timestamp, TopicId, Uuid};
 
 use super::super::warn;
 use crate::context::Context;

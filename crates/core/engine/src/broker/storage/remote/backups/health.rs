@@ -4,14 +4,14 @@ use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use ottla_common::extension::problem::{Awaited, BackupProblem};
-use ottla_common::extension::remote::Remnant;
-use ottla_common::log::{LogId, StorageErrorKind};
-use ottla_common::remote::{
+use ottla_extension::problem::{Awaited, BackupProblem};
+use ottla_extension::remote::Remnant;
+use ottla_protocol::ids::{LogId, NodeId, PartitionName, Timestamp, TopicId};
+use ottla_storage_api::log::StorageErrorKind;
+use ottla_storage_api::remote::{
     BackupProgress, BackupRequests, BackupStep, BackupSummary, BackupTime, Completeness, Laggard,
     REMOTE_LOG_METADATA_TOPIC, RestorableTopic,
 };
-use ottla_protocol::ids::{NodeId, PartitionName, Timestamp, TopicId};
 
 use super::super::warn;
 use super::deleted::DeletedLogs;

@@ -1,7 +1,7 @@
 //! Shows the commands that only see the store that this cluster is running, even if its backups have been turned off.
 
-use ottla_common::log::StorageError;
-use ottla_common::remote::{MAX_HEARTBEAT_INTERVAL_MS, RemoteJob, RemoteOutcome};
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::{MAX_HEARTBEAT_INTERVAL_MS, RemoteJob, RemoteOutcome};
 
 use super::super::ids::Ids;
 use super::super::start;

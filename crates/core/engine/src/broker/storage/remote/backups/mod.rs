@@ -22,12 +22,12 @@ use alloc::format;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::{LogId, StorageError};
-use ottla_common::remote::{
+use ottla_protocol::ids::{LogId, Uuid};
+use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::log::StorageError;
+use ottla_storage_api::remote::{
     BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, MetadataBackup, RemoteJob, RemoteOutcome,
 };
-use ottla_protocol::ids::Uuid;
-use ottla_protocol::wire::EncodeError;
 use ottla_text::shell::Command;
 
 pub(crate) use self::deleted::DeletedLogs;

@@ -9,8 +9,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_common::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState};
+use ottla_protocol::ids::LogId;
+use ottla_storage_api::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteSegment, SegmentState};
 
 use super::super::topic::MetadataTopic;
 use crate::context::Context;

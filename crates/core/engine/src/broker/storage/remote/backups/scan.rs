@@ -4,11 +4,10 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_common::log::LogId;
-use ottla_common::remote::{BackupRequests, BackupRound, BackupTime, LogBackup, MetadataBackup};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{LogId, Offset, Timestamp};
 use ottla_protocol::messages::MetadataRecord;
 use ottla_protocol::wire::EncodeError;
+use ottla_storage_api::remote::{BackupRequests, BackupRound, BackupTime, LogBackup, MetadataBackup};
 
 use crate::config::{Properties, cluster_defaults};
 use crate::context::Context;
