@@ -1,5 +1,6 @@
 //! Access control lists (KIP-140).
 
+use futures_util::future::BoxFuture;
 use ottla_access::acl::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
@@ -19,47 +20,51 @@ impl Admin {
     /// # Errors
     /// Returns the error of the first ACL that failed. The other ACLs may still have been created.
     /// Fails with SECURITY_DISABLED if the cluster has no authorizer.
-    pub async fn create_acls(&self, acls: &[Acl]) -> Result<()> {
-        let operation = self.operation("creating ACLs");
-        let request = &CreateAclsRequest { creations: acls.iter().map(creation).collect(), ..Default::default() };
-        let attempt = |_| async move {
-            let results = operation.call(Target::Any, request.clone()).await?.results;
-            results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
-            if results.len() == acls.len() { Ok(()) } else { Err(omitted()) }
-        };
-        operation.retry(attempt).await
+    pub fn create_acls<'a>(&'a self, acls: &'a [Acl]) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("creating ACLs");
+            let request = &CreateAclsRequest { creations: acls.iter().map(creation).collect(), ..Default::default() };
+            let attempt = |_| async move {
+                let results = operation.call(Target::Any, request.clone()).await?.results;
+                results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
+                if results.len() == acls.len() { Ok(()) } else { Err(omitted()) }
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Returns the ACLs that match a filter, sorted.
     ///
     /// # Errors
     /// SECURITY_DISABLED if the cluster has no authorizer.
-    pub async fn describe_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>> {
-        let operation = self.operation("describing ACLs");
-        let filter = wire_filter(filter);
-        let request = &DescribeAclsRequest {
-            resource_type_filter: filter.resource_type_filter,
-            resource_name_filter: filter.resource_name_filter,
-            pattern_type_filter: filter.pattern_type_filter,
-            principal_filter: filter.principal_filter,
-            host_filter: filter.host_filter,
-            operation: filter.operation,
-            permission_type: filter.permission_type,
-            ..Default::default()
-        };
+    pub fn describe_acls<'a>(&'a self, filter: &'a AclFilter) -> BoxFuture<'a, Result<Vec<Acl>>> {
+        Box::pin(async move {
+            let operation = self.operation("describing ACLs");
+            let filter = wire_filter(filter);
+            let request = &DescribeAclsRequest {
+                resource_type_filter: filter.resource_type_filter,
+                resource_name_filter: filter.resource_name_filter,
+                pattern_type_filter: filter.pattern_type_filter,
+                principal_filter: filter.principal_filter,
+                host_filter: filter.host_filter,
+                operation: filter.operation,
+                permission_type: filter.permission_type,
+                ..Default::default()
+            };
 
-        let attempt = |_| async move {
-            let response = operation.call(Target::Any, request.clone()).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
+            let attempt = |_| async move {
+                let response = operation.call(Target::Any, request.clone()).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
 
-            sorted(
-                response
-                    .resources
-                    .iter()
-                    .flat_map(|resource| resource.acls.iter().map(move |acl| described(resource, acl))),
-            )
-        };
-        operation.retry(attempt).await
+                sorted(
+                    response
+                        .resources
+                        .iter()
+                        .flat_map(|resource| resource.acls.iter().map(move |acl| described(resource, acl))),
+                )
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Deletes the ACLs that match any of the filters, and returns them sorted. If a response was lost and the request
@@ -68,22 +73,25 @@ impl Admin {
     /// # Errors
     /// Returns the error of the first filter that failed. The other filters may still have been applied.
     /// Fails with SECURITY_DISABLED if the cluster has no authorizer.
-    pub async fn delete_acls(&self, filters: &[AclFilter]) -> Result<Vec<Acl>> {
-        let operation = self.operation("deleting ACLs");
-        let request = &DeleteAclsRequest { filters: filters.iter().map(wire_filter).collect(), ..Default::default() };
-        let attempt = |_| async move {
-            let results = operation.call(Target::Any, request.clone()).await?.filter_results;
-            results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
+    pub fn delete_acls<'a>(&'a self, filters: &'a [AclFilter]) -> BoxFuture<'a, Result<Vec<Acl>>> {
+        Box::pin(async move {
+            let operation = self.operation("deleting ACLs");
+            let request =
+                &DeleteAclsRequest { filters: filters.iter().map(wire_filter).collect(), ..Default::default() };
+            let attempt = |_| async move {
+                let results = operation.call(Target::Any, request.clone()).await?.filter_results;
+                results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
 
-            if results.len() != filters.len() {
-                return Err(omitted());
-            }
+                if results.len() != filters.len() {
+                    return Err(omitted());
+                }
 
-            let acls: Vec<_> = results.into_iter().flat_map(|it| it.matching_acls).collect();
-            acls.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
-            sorted(acls.into_iter().map(deleted))
-        };
-        operation.retry(attempt).await
+                let acls: Vec<_> = results.into_iter().flat_map(|it| it.matching_acls).collect();
+                acls.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))?;
+                sorted(acls.into_iter().map(deleted))
+            };
+            operation.retry(attempt).await
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
@@ -95,50 +96,54 @@ impl Admin {
     ///
     /// # Errors
     /// UNSUPPORTED_VERSION if the cluster uses ZooKeeper. Times out if the quorum has no leader.
-    pub async fn describe_quorum(&self) -> Result<Quorum> {
-        let operation = self.operation("describing the metadata quorum");
-        let attempt = |_| async move {
-            let partitions = vec![PartitionData::default()];
-            let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions, ..Default::default() }];
-            let mut response =
-                operation.call(Target::Any, DescribeQuorumRequest { topics, ..Default::default() }).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
+    pub fn describe_quorum(&self) -> BoxFuture<'_, Result<Quorum>> {
+        Box::pin(async move {
+            let operation = self.operation("describing the metadata quorum");
+            let attempt = |_| async move {
+                let partitions = vec![PartitionData::default()];
+                let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions, ..Default::default() }];
+                let mut response =
+                    operation.call(Target::Any, DescribeQuorumRequest { topics, ..Default::default() }).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
 
-            let quorum = response.topics.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
-            Error::check(quorum.error_code, quorum.error_message.as_deref())?;
+                let quorum = response.topics.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
+                Error::check(quorum.error_code, quorum.error_message.as_deref())?;
 
-            Ok(Quorum {
-                leader: NodeId::from_wire(quorum.leader_id).ok_or(ErrorCode::LeaderNotAvailable)?,
-                leader_epoch: LeaderEpoch::new(quorum.leader_epoch),
-                high_watermark: Offset::from_wire(quorum.high_watermark),
-                voters: quorum_replicas(&quorum.current_voters),
-                observers: quorum_replicas(&quorum.observers),
-            })
-        };
-        operation.retry(attempt).await
+                Ok(Quorum {
+                    leader: NodeId::from_wire(quorum.leader_id).ok_or(ErrorCode::LeaderNotAvailable)?,
+                    leader_epoch: LeaderEpoch::new(quorum.leader_epoch),
+                    high_watermark: Offset::from_wire(quorum.high_watermark),
+                    voters: quorum_replicas(&quorum.current_voters),
+                    observers: quorum_replicas(&quorum.observers),
+                })
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Returns the brokers that are registered but fenced, usually because they are not running (KIP-1073).
     ///
     /// # Errors
     /// UNSUPPORTED_VERSION before Kafka 4.0.
-    pub async fn list_fenced_brokers(&self) -> Result<Vec<BrokerDescription>> {
-        let operation = self.operation("listing fenced brokers");
-        let attempt = |_| async move {
-            let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
-            let response = operation.call(Target::Any, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
+    pub fn list_fenced_brokers(&self) -> BoxFuture<'_, Result<Vec<BrokerDescription>>> {
+        Box::pin(async move {
+            let operation = self.operation("listing fenced brokers");
+            let attempt = |_| async move {
+                let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
+                let response = operation.call(Target::Any, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
 
-            let fenced = response.brokers.into_iter().filter(|it| it.is_fenced);
-            let fenced = fenced.map(|broker| BrokerDescription {
-                id: NodeId::new(broker.broker_id),
-                host: broker.host,
-                port: broker.port,
-                rack: broker.rack,
-            });
-            Ok(fenced.collect())
-        };
-        operation.retry(attempt).await
+                let fenced = response.brokers.into_iter().filter(|it| it.is_fenced);
+                let fenced = fenced.map(|broker| BrokerDescription {
+                    id: NodeId::new(broker.broker_id),
+                    host: broker.host,
+                    port: broker.port,
+                    rack: broker.rack,
+                });
+                Ok(fenced.collect())
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Returns the finalized level of each feature, such as `metadata.version` (KIP-584).
@@ -154,69 +159,73 @@ impl Admin {
     ///
     /// # Errors
     /// Fails if no broker responds in time.
-    pub async fn describe_supported_features(&self) -> Result<BTreeMap<String, Feature>> {
-        let operation = self.operation("describing features");
-        let attempt = |_| async move {
-            let request = ApiVersionsRequest {
-                client_software_name: "ottla".into(),
-                client_software_version: env!("CARGO_PKG_VERSION").into(),
-                ..Default::default()
+    pub fn describe_supported_features(&self) -> BoxFuture<'_, Result<BTreeMap<String, Feature>>> {
+        Box::pin(async move {
+            let operation = self.operation("describing features");
+            let attempt = |_| async move {
+                let request = ApiVersionsRequest {
+                    client_software_name: "ottla".into(),
+                    client_software_version: env!("CARGO_PKG_VERSION").into(),
+                    ..Default::default()
+                };
+                let response = operation.call(Target::Any, request).await?;
+                Error::check(response.error_code, None)?;
+
+                let supported = response.supported_features.into_iter();
+                let mut features = BTreeMap::from_iter(
+                    supported.map(|it| (it.name, Feature { level: 0, supported: it.min_version..=it.max_version })),
+                );
+                for feature in response.finalized_features {
+                    let level = feature.max_version_level;
+                    features.entry(feature.name).or_insert(Feature { level, supported: level..=level }).level = level;
+                }
+
+                Ok(features)
             };
-            let response = operation.call(Target::Any, request).await?;
-            Error::check(response.error_code, None)?;
-
-            let supported = response.supported_features.into_iter();
-            let mut features = BTreeMap::from_iter(
-                supported.map(|it| (it.name, Feature { level: 0, supported: it.min_version..=it.max_version })),
-            );
-            for feature in response.finalized_features {
-                let level = feature.max_version_level;
-                features.entry(feature.name).or_insert(Feature { level, supported: level..=level }).level = level;
-            }
-
-            Ok(features)
-        };
-        operation.retry(attempt).await
+            operation.retry(attempt).await
+        })
     }
 
     /// Returns the log directories of each live broker, with the sizes of the given partitions, or of all partitions.
     ///
     /// # Errors
     /// Fails if the brokers of the cluster cannot be determined.
-    pub async fn describe_log_dirs(
-        &self,
-        partitions: Option<&[TopicPartition]>,
-    ) -> Result<Results<NodeId, Vec<LogDir>>> {
-        let operation = self.operation("describing log directories");
-        let topics = partitions.map(|partitions| {
-            let mut partitions = partitions.to_vec();
-            partitions.sort_unstable();
-            let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
-            nest(&partitions, |it| it.partition.get(), topic)
-        });
+    pub fn describe_log_dirs<'a>(
+        &'a self,
+        partitions: Option<&'a [TopicPartition]>,
+    ) -> BoxFuture<'a, Result<Results<NodeId, Vec<LogDir>>>> {
+        Box::pin(async move {
+            let operation = self.operation("describing log directories");
+            let topics = partitions.map(|partitions| {
+                let mut partitions = partitions.to_vec();
+                partitions.sort_unstable();
+                let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
+                nest(&partitions, |it| it.partition.get(), topic)
+            });
 
-        let topics = &topics;
-        let send = |target| async move {
-            let topics = topics.clone();
-            let build = move |version| {
-                let mut request = DescribeLogDirsRequest { topics: topics.clone(), ..Default::default() };
-                if version >= FIRST_LOG_DIRS_VERSION_WITH_TAGS {
-                    WANTS_WRITE_RATES_TAG.mark(&mut request.unknown_tagged_fields);
+            let topics = &topics;
+            let send = |target| async move {
+                let topics = topics.clone();
+                let build = move |version| {
+                    let mut request = DescribeLogDirsRequest { topics: topics.clone(), ..Default::default() };
+                    if version >= FIRST_LOG_DIRS_VERSION_WITH_TAGS {
+                        WANTS_WRITE_RATES_TAG.mark(&mut request.unknown_tagged_fields);
+                    }
+                    request
+                };
+
+                let response = operation.call_with(target, i16::MAX, build).await?;
+                Error::check(response.error_code, None)?;
+
+                // Before version 3, a broker rejects an unauthorized client with an empty list.
+                if response.results.is_empty() {
+                    return Err(ErrorCode::ClusterAuthorizationFailed.into());
                 }
-                request
+
+                Ok(response.results.into_iter().map(log_dir).collect())
             };
-
-            let response = operation.call_with(target, i16::MAX, build).await?;
-            Error::check(response.error_code, None)?;
-
-            // Before version 3, a broker rejects an unauthorized client with an empty list.
-            if response.results.is_empty() {
-                return Err(ErrorCode::ClusterAuthorizationFailed.into());
-            }
-
-            Ok(response.results.into_iter().map(log_dir).collect())
-        };
-        operation.on_all_brokers(send).await
+            operation.on_all_brokers(send).await
+        })
     }
 
     /// Starts moving a broker's replicas to its log directory `path` (KIP-113). The moves continue after the call
@@ -224,25 +233,31 @@ impl Admin {
     ///
     /// # Errors
     /// Returns the error of the first partition that failed. The other moves may still have started.
-    pub async fn alter_replica_log_dirs(
-        &self,
+    pub fn alter_replica_log_dirs<'a>(
+        &'a self,
         broker: NodeId,
-        path: &str,
-        partitions: &[TopicPartition],
-    ) -> Result<()> {
-        let operation = self.operation("moving replicas between log directories");
-        let mut partitions = partitions.to_vec();
-        partitions.sort_unstable();
+        path: &'a str,
+        partitions: &'a [TopicPartition],
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("moving replicas between log directories");
+            let mut partitions = partitions.to_vec();
+            partitions.sort_unstable();
 
-        let topic = |name, partitions| AlterReplicaLogDirTopic { name, partitions, ..Default::default() };
-        let topics = nest(&partitions, |it| it.partition.get(), topic);
-        let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
-        let request = &AlterReplicaLogDirsRequest { dirs, ..Default::default() };
-        let attempt = |_| async move {
-            let response = operation.call(Target::Broker(broker), request.clone()).await?;
-            response.results.iter().flat_map(|it| &it.partitions).try_for_each(|it| Error::check(it.error_code, None))
-        };
-        operation.retry(attempt).await
+            let topic = |name, partitions| AlterReplicaLogDirTopic { name, partitions, ..Default::default() };
+            let topics = nest(&partitions, |it| it.partition.get(), topic);
+            let dirs = vec![AlterReplicaLogDir { path: path.into(), topics, ..Default::default() }];
+            let request = &AlterReplicaLogDirsRequest { dirs, ..Default::default() };
+            let attempt = |_| async move {
+                let response = operation.call(Target::Broker(broker), request.clone()).await?;
+                response
+                    .results
+                    .iter()
+                    .flat_map(|it| &it.partitions)
+                    .try_for_each(|it| Error::check(it.error_code, None))
+            };
+            operation.retry(attempt).await
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use std::fmt;
 use std::future::{Ready, ready};
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::Target;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -14,7 +15,7 @@ use ottla_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRe
 
 use crate::admin::Admin;
 use crate::error::{Error, Result};
-use crate::operation::{CHANGES_PER_REQUEST, Results, only};
+use crate::operation::{CHANGES_PER_REQUEST, Results, only, single};
 
 /// Bounds the size of a response, which includes the documentation of every config.
 const RESOURCES_PER_REQUEST: usize = 100;
@@ -129,48 +130,55 @@ impl Admin {
         resources: impl IntoIterator<Item = ConfigResource>,
         names: &[String],
     ) -> Results<ConfigResource, Vec<ConfigEntry>> {
-        self.request_configs(resources, names, Detail::Full).await
+        self.request_configs(Vec::from_iter(resources), names, Detail::Full).await
     }
 
     /// Returns only the values of each topic's configs, which makes the responses much smaller.
-    pub async fn describe_topic_configs(&self, topics: Vec<Arc<str>>) -> Results<Arc<str>, TopicConfigs> {
-        let resources = Vec::from_iter(topics.iter().map(|name| ConfigResource::Topic(name.to_string())));
-        let described = self.request_configs(resources, &[], Detail::Value).await;
-        described.into_iter().map(|(topic, entries)| (topic.to_wire().1.into(), entries.map(From::from))).collect()
+    pub fn describe_topic_configs(&self, topics: Vec<Arc<str>>) -> BoxFuture<'_, Results<Arc<str>, TopicConfigs>> {
+        Box::pin(async move {
+            let resources = Vec::from_iter(topics.iter().map(|name| ConfigResource::Topic(name.to_string())));
+            let described = self.request_configs(resources, &[], Detail::Value).await;
+            described.into_iter().map(|(topic, entries)| (topic.to_wire().1.into(), entries.map(From::from))).collect()
+        })
     }
 
-    async fn request_configs(
-        &self,
-        resources: impl IntoIterator<Item = ConfigResource>,
-        names: &[String],
+    fn request_configs<'a>(
+        &'a self,
+        resources: Vec<ConfigResource>,
+        names: &'a [String],
         detail: Detail,
-    ) -> Results<ConfigResource, Vec<ConfigEntry>> {
-        let operation = self.operation("describing configs");
-        let send = |target, resources: Vec<ConfigResource>| async move {
-            let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
-                let configuration_keys = (!names.is_empty()).then(|| names.to_vec());
-                DescribeConfigsResource { resource_type, resource_name, configuration_keys, ..Default::default() }
-            });
-
-            let include_synonyms = detail == Detail::Full;
-            let request =
-                DescribeConfigsRequest { resources: requested.collect(), include_synonyms, ..Default::default() };
-            let build = move |version| DescribeConfigsRequest {
-                include_documentation: detail == Detail::Full && version >= FIRST_VERSION_WITH_DOCUMENTATION,
-                ..request.clone()
-            };
-
-            let results =
-                operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
-                    let resource = find(&resources, (result.resource_type, result.resource_name))?;
-                    let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
-                    entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-
-                    Some((resource, Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries)))
+    ) -> BoxFuture<'a, Results<ConfigResource, Vec<ConfigEntry>>> {
+        Box::pin(async move {
+            let operation = self.operation("describing configs");
+            let send = |target, resources: Vec<ConfigResource>| async move {
+                let requested = resources.iter().map(ConfigResource::to_wire).map(|(resource_type, resource_name)| {
+                    let configuration_keys = (!names.is_empty()).then(|| names.to_vec());
+                    DescribeConfigsResource { resource_type, resource_name, configuration_keys, ..Default::default() }
                 });
-            Ok(results.collect())
-        };
-        operation.route(resources, RESOURCES_PER_REQUEST, locate, send).await
+
+                let include_synonyms = detail == Detail::Full;
+                let request =
+                    DescribeConfigsRequest { resources: requested.collect(), include_synonyms, ..Default::default() };
+                let build = move |version| DescribeConfigsRequest {
+                    include_documentation: detail == Detail::Full && version >= FIRST_VERSION_WITH_DOCUMENTATION,
+                    ..request.clone()
+                };
+
+                let results =
+                    operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
+                        let resource = find(&resources, (result.resource_type, result.resource_name))?;
+                        let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
+                        entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+
+                        Some((
+                            resource,
+                            Error::check(result.error_code, result.error_message.as_deref()).map(|()| entries),
+                        ))
+                    });
+                Ok(results.collect())
+            };
+            operation.route(resources, RESOURCES_PER_REQUEST, locate, send).await
+        })
     }
 
     /// Sets configs of a resource, or removes those whose value is `None`. The change is atomic, and leaves all other
@@ -179,14 +187,19 @@ impl Admin {
     /// # Errors
     /// INVALID_CONFIG or INVALID_REQUEST for an unknown name, an invalid value, or a config that needs a restart.
     pub async fn alter_configs(&self, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<()> {
-        only(self.send_config_changes([(resource.clone(), set_or_delete(changes))].into(), false).await)
+        only(self.send_config_changes(single(resource.clone(), set_or_delete(changes)), false).await)
     }
 
     /// Like [`Self::alter_configs`], with a result for each topic.
-    pub async fn alter_topic_configs(&self, changes: BTreeMap<Arc<str>, ConfigChanges>) -> Results<Arc<str>, ()> {
-        let changes = changes.iter().map(|(name, it)| (ConfigResource::Topic(name.to_string()), set_or_delete(it)));
-        let results = self.send_config_changes(BTreeMap::from_iter(changes), false).await;
-        results.into_iter().map(|(topic, result)| (topic.to_wire().1.into(), result)).collect()
+    pub fn alter_topic_configs(
+        &self,
+        changes: BTreeMap<Arc<str>, ConfigChanges>,
+    ) -> BoxFuture<'_, Results<Arc<str>, ()>> {
+        Box::pin(async move {
+            let changes = changes.iter().map(|(name, it)| (ConfigResource::Topic(name.to_string()), set_or_delete(it)));
+            let results = self.send_config_changes(BTreeMap::from_iter(changes), false).await;
+            results.into_iter().map(|(topic, result)| (topic.to_wire().1.into(), result)).collect()
+        })
     }
 
     /// Adds `item` to a config of the type list, or removes it, without overwriting a concurrent change.
@@ -206,7 +219,7 @@ impl Admin {
         let config_operation = if is_listed { APPEND } else { SUBTRACT };
         let config =
             AlterableConfig { name: name.into(), config_operation, value: Some(item.into()), ..Default::default() };
-        only(self.send_config_changes([(resource.clone(), vec![config])].into(), false).await)
+        only(self.send_config_changes(single(resource.clone(), vec![config]), false).await)
     }
 
     /// Checks whether [`Self::alter_configs`] would succeed, without changing anything.
@@ -218,37 +231,39 @@ impl Admin {
         resource: &ConfigResource,
         changes: &[(String, Option<String>)],
     ) -> Result<()> {
-        only(self.send_config_changes([(resource.clone(), set_or_delete(changes))].into(), true).await)
+        only(self.send_config_changes(single(resource.clone(), set_or_delete(changes)), true).await)
     }
 
-    async fn send_config_changes(
+    fn send_config_changes(
         &self,
         changes: BTreeMap<ConfigResource, Vec<AlterableConfig>>,
         validate_only: bool,
-    ) -> Results<ConfigResource, ()> {
-        let operation = self.operation("changing configs");
-        let changes = &changes;
-        let send = |target, resources: Vec<ConfigResource>| async move {
-            let mut request = IncrementalAlterConfigsRequest { validate_only, ..Default::default() };
-            for resource in &resources {
-                let (resource_type, resource_name) = resource.to_wire();
-                let configs = changes[resource].clone();
-                let entry = AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() };
-                request.resources.push(entry);
+    ) -> BoxFuture<'_, Results<ConfigResource, ()>> {
+        Box::pin(async move {
+            let operation = self.operation("changing configs");
+            let changes = &changes;
+            let send = |target, resources: Vec<ConfigResource>| async move {
+                let mut request = IncrementalAlterConfigsRequest { validate_only, ..Default::default() };
+                for resource in &resources {
+                    let (resource_type, resource_name) = resource.to_wire();
+                    let configs = changes[resource].clone();
+                    let entry = AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() };
+                    request.resources.push(entry);
+                }
+
+                let results = operation.call(target, request).await?.responses.into_iter().filter_map(|result| {
+                    let resource = find(&resources, (result.resource_type, result.resource_name))?;
+                    Some((resource, Error::check(result.error_code, result.error_message.as_deref())))
+                });
+                Ok(results.collect())
+            };
+
+            let mut results = Results::new();
+            for resources in Vec::from_iter(changes.keys().cloned()).chunks(CHANGES_PER_REQUEST) {
+                results.extend(operation.route(resources.to_vec(), CHANGES_PER_REQUEST, locate, &send).await);
             }
-
-            let results = operation.call(target, request).await?.responses.into_iter().filter_map(|result| {
-                let resource = find(&resources, (result.resource_type, result.resource_name))?;
-                Some((resource, Error::check(result.error_code, result.error_message.as_deref())))
-            });
-            Ok(results.collect())
-        };
-
-        let mut results = Results::new();
-        for resources in Vec::from_iter(changes.keys().cloned()).chunks(CHANGES_PER_REQUEST) {
-            results.extend(operation.route(resources.to_vec(), CHANGES_PER_REQUEST, locate, &send).await);
-        }
-        results
+            results
+        })
     }
 }
 

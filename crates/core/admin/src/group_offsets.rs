@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::CoordinatorType;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{
@@ -14,7 +15,7 @@ use ottla_protocol::messages::{OffsetCommitRequest, OffsetFetchRequest, OffsetFe
 
 use crate::admin::Admin;
 use crate::error::{Error, Result};
-use crate::operation::{Results, complete, is_transient, omitted};
+use crate::operation::{Operation, Results, complete, is_transient, omitted, single};
 
 /// The first OffsetFetch version that can reject offsets with a pending transactional commit (KIP-447).
 const FIRST_VERSION_WITH_STABLE_OFFSETS: i16 = 7;
@@ -43,37 +44,28 @@ impl Admin {
         &self,
         group_ids: impl IntoIterator<Item = String>,
     ) -> Results<String, CommittedOffsets> {
-        let operation = self.operation("fetching committed offsets");
-        let send = |target, ids: Vec<String>| async move {
-            let id = ids.first().cloned().ok_or_else(omitted)?;
-            let response = operation.call_versioned::<OffsetFetchRequest>(target, requests::offset_fetch(ids)).await?;
-            Ok(requests::committed_offsets(response, &id)
-                .into_iter()
-                .map(|(id, it)| (id, it.map_err(Error::from)))
-                .collect())
-        };
-
-        // One group per request works in every version, and bounds the size of a response.
-        operation.on_coordinators(CoordinatorType::Group, group_ids, 1, send).await
+        self.operation("fetching committed offsets").list_group_offsets(Vec::from_iter(group_ids)).await
     }
 
     /// Like [`Self::list_group_offsets`], with the metadata, and with a result for each partition. With
     /// `require_stable`, a partition fails with UNSTABLE_OFFSET_COMMIT while a transaction is about to change it.
-    pub async fn list_commits(
+    pub fn list_commits(
         &self,
         group_ids: Vec<String>,
         require_stable: bool,
-    ) -> Results<String, Results<TopicPartition, Commit>> {
-        let operation = self.operation("fetching committed offsets");
-        let send = |target, mut ids: Vec<String>| async move {
-            let id = ids.pop().ok_or_else(omitted)?;
-            let group_id = id.clone();
-            let build = move |version| fetch_request(group_id.clone(), require_stable, version);
+    ) -> BoxFuture<'_, Results<String, Results<TopicPartition, Commit>>> {
+        Box::pin(async move {
+            let operation = self.operation("fetching committed offsets");
+            let send = |target, mut ids: Vec<String>| async move {
+                let id = ids.pop().ok_or_else(omitted)?;
+                let group_id = id.clone();
+                let build = move |version| fetch_request(group_id.clone(), require_stable, version);
 
-            let response = operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, build).await?;
-            Ok(Results::from([(id, read_commits(response))]))
-        };
-        operation.on_coordinators(CoordinatorType::Group, group_ids, 1, send).await
+                let response = operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, build).await?;
+                Ok(single(id, read_commits(response)))
+            };
+            operation.on_coordinators(CoordinatorType::Group, group_ids, 1, send).await
+        })
     }
 
     /// Sets committed offsets of a group that has no members, and creates the group if it does not exist. The
@@ -83,46 +75,74 @@ impl Admin {
         group_id: &str,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, ()> {
-        let groups = BTreeMap::from([(group_id.to_owned(), BTreeMap::from_iter(offsets))]);
-        self.alter_offsets_of_groups(groups).await.remove(group_id).expect("each group has a result")
+        let mut commits = Commits::new();
+        commits.extend(offsets.into_iter().map(|(partition, offset)| (partition, offset.into())));
+
+        self.commit_offsets(&single(group_id.to_owned(), commits))
+            .await
+            .remove(group_id)
+            .expect("each group has a result")
     }
 
     /// Like [`Self::alter_group_offsets`], for several groups. Their commits are sent concurrently.
-    pub async fn alter_offsets_of_groups(
+    pub fn alter_offsets_of_groups(
         &self,
         groups: BTreeMap<String, BTreeMap<TopicPartition, Offset>>,
-    ) -> BTreeMap<String, Results<TopicPartition, ()>> {
-        let commits = |offsets: BTreeMap<_, Offset>| offsets.into_iter().map(|(at, it)| (at, it.into())).collect();
-        let groups = BTreeMap::from_iter(groups.into_iter().map(|(id, offsets)| (id, commits(offsets))));
-        self.commit_offsets(&groups).await
+    ) -> BoxFuture<'_, BTreeMap<String, Results<TopicPartition, ()>>> {
+        Box::pin(async move {
+            let commits = |offsets: BTreeMap<_, Offset>| offsets.into_iter().map(|(at, it)| (at, it.into())).collect();
+            let groups = BTreeMap::from_iter(groups.into_iter().map(|(id, offsets)| (id, commits(offsets))));
+            self.commit_offsets(&groups).await
+        })
     }
 
     /// Like [`Self::alter_offsets_of_groups`], with the metadata of each offset.
-    pub async fn commit_offsets(
-        &self,
-        groups: &BTreeMap<String, Commits>,
-    ) -> BTreeMap<String, Results<TopicPartition, ()>> {
-        let operation = self.operation("committing offsets");
-        let send = |target, mut ids: Vec<String>| async move {
-            let id = ids.pop().ok_or_else(omitted)?;
-            let request = commit_request(&id, &groups[&id]);
-            let response =
-                operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, move |_| request.clone()).await?;
-            let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
-            let results: Results<_, _> = flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None)));
+    pub fn commit_offsets<'a>(
+        &'a self,
+        groups: &'a BTreeMap<String, Commits>,
+    ) -> BoxFuture<'a, BTreeMap<String, Results<TopicPartition, ()>>> {
+        Box::pin(async move {
+            let operation = self.operation("committing offsets");
+            let send = |target, mut ids: Vec<String>| async move {
+                let id = ids.pop().ok_or_else(omitted)?;
+                let request = commit_request(&id, &groups[&id]);
+                let response =
+                    operation.call_with(target, LAST_OFFSETS_VERSION_WITH_NAMES, move |_| request.clone()).await?;
+                let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
+                let results: Results<_, _> =
+                    flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None)));
 
-            // The response has no top-level error code, so a coordinator error appears on every partition.
-            let transient = results.values().find_map(|it| it.clone().err().filter(is_transient));
-            Ok(Results::from([(id, transient.map_or(Ok(results), Err))]))
-        };
+                // The response has no top-level error code, so a coordinator error appears on every partition.
+                let transient = results.values().find_map(|it| it.clone().err().filter(is_transient));
+                Ok(single(id, transient.map_or(Ok(results), Err)))
+            };
 
-        let ids = Vec::from_iter(groups.keys().cloned());
-        let mut results = BTreeMap::new();
-        for (id, response) in operation.on_coordinators(CoordinatorType::Group, ids, 1, send).await {
-            let partitions = groups[&id].keys().cloned().collect();
-            results.insert(id, complete(partitions, response));
-        }
-        results
+            let ids = Vec::from_iter(groups.keys().cloned());
+            let mut results = BTreeMap::new();
+            for (id, response) in operation.on_coordinators(CoordinatorType::Group, ids, 1, send).await {
+                let partitions = groups[&id].keys().cloned().collect();
+                results.insert(id, complete(partitions, response));
+            }
+            results
+        })
+    }
+}
+
+impl<'a> Operation<'a> {
+    fn list_group_offsets(self, group_ids: Vec<String>) -> BoxFuture<'a, Results<String, CommittedOffsets>> {
+        Box::pin(async move {
+            let send = |target, ids: Vec<String>| async move {
+                let id = ids.first().cloned().ok_or_else(omitted)?;
+                let response = self.call_versioned::<OffsetFetchRequest>(target, requests::offset_fetch(ids)).await?;
+                Ok(requests::committed_offsets(response, &id)
+                    .into_iter()
+                    .map(|(id, it)| (id, it.map_err(Error::from)))
+                    .collect())
+            };
+
+            // One group per request works in every version, and bounds the size of a response.
+            self.on_coordinators(CoordinatorType::Group, group_ids, 1, send).await
+        })
     }
 }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use ottla_client_core::requests::flatten;
 use ottla_client_core::{CoordinatorType, TopicPartition};
 use ottla_config::topic::restore::RESTORE_ID;
@@ -21,7 +21,7 @@ use crate::admin::Admin;
 use crate::description::Metadata;
 use crate::error::{Error, Result};
 use crate::group_offsets::Commits;
-use crate::operation::{Results, all, concurrently, omitted};
+use crate::operation::{Results, all, concurrently, omitted, single};
 use crate::topics::NewTopic;
 
 /// How long a leader waits for its followers, in ms. The append is then repeated.
@@ -52,30 +52,33 @@ impl Writer {
     }
 
     /// Appends a chunk to each partition, and waits until it is committed. Returns the response's base offset.
-    pub async fn append(
-        &self,
-        chunks: &BTreeMap<TopicPartition, Chunk>,
-        report: Option<&MirrorReport>,
-    ) -> Results<TopicPartition, Offset> {
-        let build = |partitions: &[TopicPartition]| {
-            let entries = partitions.iter().map(|partition| (self.log(partition), &chunks[partition]));
-            let mut request = append_request(entries, APPEND_TIMEOUT_MS);
-            if let Some(report) = report {
-                MIRROR_REPORT_TAG.write(report, &mut request.unknown_tagged_fields);
-            }
-            request.into()
-        };
+    pub fn append<'a>(
+        &'a self,
+        chunks: &'a BTreeMap<TopicPartition, Chunk>,
+        report: Option<&'a MirrorReport>,
+    ) -> BoxFuture<'a, Results<TopicPartition, Offset>> {
+        Box::pin(async move {
+            let build = |partitions: &[TopicPartition]| {
+                let entries = partitions.iter().map(|partition| (self.log(partition), &chunks[partition]));
+                let mut request = append_request(entries, APPEND_TIMEOUT_MS);
+                if let Some(report) = report {
+                    MIRROR_REPORT_TAG.write(report, &mut request.unknown_tagged_fields);
+                }
+                request.into()
+            };
 
-        let read = |partitions: &[TopicPartition], response: ProduceResponse| {
-            let names = self.topics.names_by_id(partitions);
-            let topics = response.responses.into_iter();
-            let topics = topics.filter_map(|it| Some((names.get(&it.topic_id)?.to_string(), it.partition_responses)));
-            Ok(flatten(topics, |partition| {
-                let result = Error::check(partition.error_code, partition.error_message.as_deref());
-                (partition.index, result.map(|()| Offset::new(partition.base_offset)))
-            }))
-        };
-        self.admin.call_leaders::<ProduceRequest, _, _>(chunks.keys().cloned(), |it| it, build, read).await
+            let read = |partitions: &[TopicPartition], response: ProduceResponse| {
+                let names = self.topics.names_by_id(partitions);
+                let topics = response.responses.into_iter();
+                let topics =
+                    topics.filter_map(|it| Some((names.get(&it.topic_id)?.to_string(), it.partition_responses)));
+                Ok(flatten(topics, |partition| {
+                    let result = Error::check(partition.error_code, partition.error_message.as_deref());
+                    (partition.index, result.map(|()| Offset::new(partition.base_offset)))
+                }))
+            };
+            self.admin.call_leaders::<ProduceRequest, _, _>(chunks.keys().cloned(), |it| it, build, read).await
+        })
     }
 
     /// Waits until all earlier appends to the partitions are committed, and returns their end offsets.
@@ -90,54 +93,63 @@ impl Writer {
     }
 
     /// Sets the positions of groups. A share group must have no members.
-    pub async fn commit(&self, groups: &BTreeMap<&str, (GroupKind, &Commits)>) -> Results<String, ()> {
-        let mut committing = Vec::new();
-        let mut of_share_groups = Vec::new();
-        for (&id, &(kind, commits)) in groups {
-            match kind {
-                GroupKind::Committing => committing.push(id.to_owned()),
-                GroupKind::Share => of_share_groups.push(self.set_start_offsets(id, commits)),
+    pub fn commit<'a>(
+        &'a self,
+        groups: &'a BTreeMap<&'a str, (GroupKind, &'a Commits)>,
+    ) -> BoxFuture<'a, Results<String, ()>> {
+        Box::pin(async move {
+            let mut committing = Vec::new();
+            let mut of_share_groups = Vec::new();
+            for (&id, &(kind, commits)) in groups {
+                match kind {
+                    GroupKind::Committing => committing.push(id.to_owned()),
+                    GroupKind::Share => of_share_groups.push(self.set_start_offsets(id, commits)),
+                }
             }
-        }
 
-        let operation = self.admin.operation("committing offsets");
-        let send = |target, mut ids: Vec<String>| async move {
-            let id = ids.pop().ok_or_else(omitted)?;
-            let offsets = groups[&*id].1.iter().map(|(partition, commit)| {
-                (self.topics.topic_id(&partition.topic), partition.partition, commit.offset, &*commit.metadata)
-            });
+            let operation = self.admin.operation("committing offsets");
+            let send = |target, mut ids: Vec<String>| async move {
+                let id = ids.pop().ok_or_else(omitted)?;
+                let offsets = groups[&*id].1.iter().map(|(partition, commit)| {
+                    (self.topics.topic_id(&partition.topic), partition.partition, commit.offset, &*commit.metadata)
+                });
 
-            let response = operation.call(target, commit_request(&id, offsets)).await?;
-            let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
-            Ok(Results::from([(id, results.try_for_each(|result| Error::check(result.error_code, None)))]))
-        };
+                let response = operation.call(target, commit_request(&id, offsets)).await?;
+                let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
+                Ok(single(id, results.try_for_each(|result| Error::check(result.error_code, None))))
+            };
 
-        let mut results = operation.on_coordinators(CoordinatorType::Group, committing, 1, send).await;
-        results.extend(concurrently(of_share_groups).await);
-        results
+            let mut results = operation.on_coordinators(CoordinatorType::Group, committing, 1, send).await;
+            results.extend(concurrently(of_share_groups).await);
+            results
+        })
     }
 
     /// Makes each topic visible to clients, with one metadata record.
     ///
     /// # Errors
     /// The first error of a topic.
-    pub async fn publish(&self) -> Result<()> {
-        // Setting a topic's restore id to its topic id removes it.
-        let changes = self.topics.topics.iter().map(|topic| {
-            let id = self.topics.topic_id(&topic.name).to_string();
-            (Arc::clone(&topic.name), vec![(RESTORE_ID.to_owned(), Some(id))])
-        });
-        all(self.admin.alter_topic_configs(changes.collect()).await).map(drop)
+    pub fn publish(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            // Setting a topic's restore id to its topic id removes it.
+            let changes = self.topics.topics.iter().map(|topic| {
+                let id = self.topics.topic_id(&topic.name).to_string();
+                (Arc::clone(&topic.name), vec![(RESTORE_ID.to_owned(), Some(id))])
+            });
+            all(self.admin.alter_topic_configs(changes.collect()).await).map(drop)
+        })
     }
 
     /// Waits briefly until no broker hides the published topics. A slow broker is no failure.
-    pub async fn await_publication(&self) {
-        let names = Vec::from_iter(self.topics.topics.iter().map(|topic| topic.name.to_string()));
-        let mut admin = self.admin.clone();
-        admin.retries = true;
+    pub fn await_publication(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let names = Vec::from_iter(self.topics.topics.iter().map(|topic| topic.name.to_string()));
+            let mut admin = self.admin.clone();
+            admin.retries = true;
 
-        // This client sees a topic only while it is hidden.
-        admin.operation("publishing").await_propagation(&names, |topic| topic.is_none()).await;
+            // This client sees a topic only while it is hidden.
+            admin.operation("publishing").await_propagation(&names, |topic| topic.is_none()).await;
+        })
     }
 
     async fn set_start_offsets(&self, group: &str, commits: &Commits) -> (String, Result<()>) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::requests::{self, flatten, nest};
 use ottla_client_core::{IsolationLevel, TopicPartition};
 use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, Position};
@@ -12,7 +13,7 @@ use ottla_protocol::messages::{DeleteRecordsRequest, ListOffsetsRequest};
 
 use crate::admin::Admin;
 use crate::error::Error;
-use crate::operation::{ITEMS_PER_REQUEST, Results};
+use crate::operation::{ITEMS_PER_REQUEST, Operation, Results};
 
 impl Admin {
     /// Looks up an offset in each partition. The result for a timestamp is `None` if all records are older.
@@ -37,17 +38,7 @@ impl Admin {
         partitions: impl IntoIterator<Item = (TopicPartition, OffsetSpec)>,
         isolation_level: IsolationLevel,
     ) -> Results<TopicPartition, Option<(Offset, Timestamp)>> {
-        let operation = self.operation("listing offsets");
-        let specs = &BTreeMap::from_iter(partitions);
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let epoch = |partition| self.known.as_ref()?.partition(partition)?.leader_epoch;
-            let entries = partitions.iter().map(|partition| (partition, epoch(partition), specs[partition]));
-            let request = requests::list_offsets(entries, isolation_level);
-            let request = ListOffsetsRequest { timeout_ms: operation.timeout_ms(), ..request };
-            let listed = requests::listed_records(operation.call(target, request).await?);
-            Ok(listed.into_iter().map(|(partition, record)| (partition, record.map_err(Error::from))).collect())
-        };
-        operation.on_leaders(Vec::from_iter(specs.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
+        self.operation("listing offsets").look_up_records(Vec::from_iter(partitions), isolation_level).await
     }
 
     /// Returns when retention will delete the record at an offset in each partition, and the size of the records before
@@ -58,21 +49,7 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, Option<Forecast>> {
-        let operation = self.operation("forecasting retention");
-        let offsets = &BTreeMap::from_iter(partitions);
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let request = requests::forecast(partitions.iter().map(|partition| {
-                let positions = vec![Position { offset: offsets[partition], group: "" }];
-                (partition, ForecastRequest { counts_bytes: true, positions })
-            }));
-
-            let mut results = Results::new();
-            for (partition, forecasts) in requests::forecasts(operation.call(target, request).await?) {
-                results.insert(partition, forecasts.map(|all| all.first().copied()).map_err(Error::from));
-            }
-            Ok(results)
-        };
-        operation.on_leaders(Vec::from_iter(offsets.keys().cloned()), MAX_POSITIONS, |it| it, send).await
+        self.operation("forecasting retention").forecast_retention(Vec::from_iter(partitions)).await
     }
 
     /// Deletes the records before an offset in each partition (KIP-107), and returns the new log start offsets.
@@ -83,27 +60,78 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, Offset> {
-        let operation = self.operation("deleting records");
-        let offsets = &BTreeMap::from_iter(partitions);
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let partition = |partition: &TopicPartition| DeleteRecordsPartition {
-                partition_index: partition.partition.get(),
-                offset: offsets[partition].get(),
-                ..Default::default()
+        self.operation("deleting records").delete_records(Vec::from_iter(partitions)).await
+    }
+}
+
+impl<'a> Operation<'a> {
+    fn look_up_records(
+        self,
+        partitions: Vec<(TopicPartition, OffsetSpec)>,
+        isolation_level: IsolationLevel,
+    ) -> BoxFuture<'a, Results<TopicPartition, Option<(Offset, Timestamp)>>> {
+        Box::pin(async move {
+            let specs = &BTreeMap::from_iter(partitions);
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let epoch = |partition| self.admin.known.as_ref()?.partition(partition)?.leader_epoch;
+                let entries = partitions.iter().map(|partition| (partition, epoch(partition), specs[partition]));
+                let request = requests::list_offsets(entries, isolation_level);
+                let request = ListOffsetsRequest { timeout_ms: self.timeout_ms(), ..request };
+                let listed = requests::listed_records(self.call(target, request).await?);
+                Ok(listed.into_iter().map(|(partition, record)| (partition, record.map_err(Error::from))).collect())
             };
+            self.on_leaders(Vec::from_iter(specs.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
+        })
+    }
 
-            let topic = |name, partitions| DeleteRecordsTopic { name, partitions, ..Default::default() };
-            let topics = nest(&partitions, partition, topic);
+    fn forecast_retention(
+        self,
+        partitions: Vec<(TopicPartition, Offset)>,
+    ) -> BoxFuture<'a, Results<TopicPartition, Option<Forecast>>> {
+        Box::pin(async move {
+            let offsets = &BTreeMap::from_iter(partitions);
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let request = requests::forecast(partitions.iter().map(|partition| {
+                    let positions = vec![Position { offset: offsets[partition], group: "" }];
+                    (partition, ForecastRequest { counts_bytes: true, positions })
+                }));
 
-            let timeout_ms = operation.timeout_ms();
-            let response = operation.call(target, DeleteRecordsRequest { topics, timeout_ms, ..Default::default() });
-            Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
-                (
-                    partition.partition_index,
-                    Error::check(partition.error_code, None).map(|()| Offset::new(partition.low_watermark)),
-                )
-            }))
-        };
-        operation.on_leaders(Vec::from_iter(offsets.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
+                let mut results = Results::new();
+                for (partition, forecasts) in requests::forecasts(self.call(target, request).await?) {
+                    results.insert(partition, forecasts.map(|all| all.first().copied()).map_err(Error::from));
+                }
+                Ok(results)
+            };
+            self.on_leaders(Vec::from_iter(offsets.keys().cloned()), MAX_POSITIONS, |it| it, send).await
+        })
+    }
+
+    fn delete_records(
+        self,
+        partitions: Vec<(TopicPartition, Offset)>,
+    ) -> BoxFuture<'a, Results<TopicPartition, Offset>> {
+        Box::pin(async move {
+            let offsets = &BTreeMap::from_iter(partitions);
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let partition = |partition: &TopicPartition| DeleteRecordsPartition {
+                    partition_index: partition.partition.get(),
+                    offset: offsets[partition].get(),
+                    ..Default::default()
+                };
+
+                let topic = |name, partitions| DeleteRecordsTopic { name, partitions, ..Default::default() };
+                let topics = nest(&partitions, partition, topic);
+
+                let timeout_ms = self.timeout_ms();
+                let response = self.call(target, DeleteRecordsRequest { topics, timeout_ms, ..Default::default() });
+                Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
+                    (
+                        partition.partition_index,
+                        Error::check(partition.error_code, None).map(|()| Offset::new(partition.low_watermark)),
+                    )
+                }))
+            };
+            self.on_leaders(Vec::from_iter(offsets.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
+        })
     }
 }

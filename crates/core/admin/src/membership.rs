@@ -1,5 +1,6 @@
 //! Changes the nodes of a cluster and its feature levels.
 
+use futures_util::future::BoxFuture;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::add_raft_voter_request::Listener;
@@ -38,14 +39,16 @@ impl Admin {
     ///
     /// # Errors
     /// BROKER_ID_NOT_REGISTERED if there is no such broker.
-    pub async fn unregister_broker(&self, broker: NodeId) -> Result<()> {
-        let operation = self.operation("unregistering the broker");
-        let send = |target| async move {
-            let request = UnregisterBrokerRequest { broker_id: broker.get(), ..Default::default() };
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())
-        };
-        operation.change_once(ErrorCode::BrokerIdNotRegistered, send).await
+    pub fn unregister_broker(&self, broker: NodeId) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("unregistering the broker");
+            let send = |target| async move {
+                let request = UnregisterBrokerRequest { broker_id: broker.get(), ..Default::default() };
+                let response = operation.call(target, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())
+            };
+            operation.change_once(ErrorCode::BrokerIdNotRegistered, send).await
+        })
     }
 
     /// Makes an observer of the metadata quorum a voter, once it has caught up (KIP-853). Only Ottla's controllers know
@@ -53,81 +56,96 @@ impl Admin {
     ///
     /// # Errors
     /// DUPLICATE_VOTER if the node is a voter, and UNSUPPORTED_VERSION if the quorum is static.
-    pub async fn add_voter(&self, node: NodeId, directory: Uuid, listener: Option<&ControllerListener>) -> Result<()> {
-        let operation = self.operation("adding the voter");
-        let send = |target| async move {
-            let listeners = listener.cloned().map(|listener| Listener {
-                name: listener.name,
-                host: listener.host,
-                port: listener.port,
-                ..Default::default()
-            });
+    pub fn add_voter<'a>(
+        &'a self,
+        node: NodeId,
+        directory: Uuid,
+        listener: Option<&'a ControllerListener>,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("adding the voter");
+            let send = |target| async move {
+                let listeners = listener.cloned().map(|listener| Listener {
+                    name: listener.name,
+                    host: listener.host,
+                    port: listener.port,
+                    ..Default::default()
+                });
 
-            let request = AddRaftVoterRequest {
-                cluster_id: None,
-                timeout_ms: operation.timeout_ms(),
-                voter_id: node.get(),
-                voter_directory_id: directory,
-                listeners: Vec::from_iter(listeners),
-                ..Default::default()
+                let request = AddRaftVoterRequest {
+                    cluster_id: None,
+                    timeout_ms: operation.timeout_ms(),
+                    voter_id: node.get(),
+                    voter_directory_id: directory,
+                    listeners: Vec::from_iter(listeners),
+                    ..Default::default()
+                };
+
+                let response = operation.call(target, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())
             };
-
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())
-        };
-        operation.change_once(ErrorCode::DuplicateVoter, send).await
+            operation.change_once(ErrorCode::DuplicateVoter, send).await
+        })
     }
 
     /// Removes a voter from the metadata quorum (KIP-853).
     ///
     /// # Errors
     /// VOTER_NOT_FOUND if there is no such voter, and UNSUPPORTED_VERSION if the quorum is static.
-    pub async fn remove_voter(&self, node: NodeId, directory: Uuid) -> Result<()> {
-        let operation = self.operation("removing the voter");
-        let send = |target| async move {
-            let voter_id = node.get();
-            let request = RemoveRaftVoterRequest {
-                cluster_id: None,
-                voter_id,
-                voter_directory_id: directory,
-                ..Default::default()
-            };
+    pub fn remove_voter(&self, node: NodeId, directory: Uuid) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("removing the voter");
+            let send = |target| async move {
+                let voter_id = node.get();
+                let request = RemoveRaftVoterRequest {
+                    cluster_id: None,
+                    voter_id,
+                    voter_directory_id: directory,
+                    ..Default::default()
+                };
 
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())
-        };
-        operation.change_once(ErrorCode::VoterNotFound, send).await
+                let response = operation.call(target, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())
+            };
+            operation.change_once(ErrorCode::VoterNotFound, send).await
+        })
     }
 
     /// Changes the finalized levels of features or, with `validate_only`, checks whether that would succeed.
     ///
     /// # Errors
     /// INVALID_UPDATE_VERSION if a node does not support a level, or the change would lose metadata.
-    pub async fn update_features(&self, updates: &[FeatureUpdate], validate_only: bool) -> Result<()> {
-        const UPGRADE: i8 = 1;
-        const SAFE_DOWNGRADE: i8 = 2;
+    pub fn update_features<'a>(
+        &'a self,
+        updates: &'a [FeatureUpdate],
+        validate_only: bool,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            const UPGRADE: i8 = 1;
+            const SAFE_DOWNGRADE: i8 = 2;
 
-        let operation = self.operation("changing feature levels");
-        let send = |target| async move {
-            let updates = updates.iter().map(|update| FeatureUpdateKey {
-                feature: update.feature.clone(),
-                max_version_level: update.level,
-                upgrade_type: if update.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE },
-                ..Default::default()
-            });
+            let operation = self.operation("changing feature levels");
+            let send = |target| async move {
+                let updates = updates.iter().map(|update| FeatureUpdateKey {
+                    feature: update.feature.clone(),
+                    max_version_level: update.level,
+                    upgrade_type: if update.is_downgrade { SAFE_DOWNGRADE } else { UPGRADE },
+                    ..Default::default()
+                });
 
-            let timeout_ms = operation.timeout_ms();
-            let request = UpdateFeaturesRequest {
-                timeout_ms,
-                feature_updates: updates.collect(),
-                validate_only,
-                ..Default::default()
+                let timeout_ms = operation.timeout_ms();
+                let request = UpdateFeaturesRequest {
+                    timeout_ms,
+                    feature_updates: updates.collect(),
+                    validate_only,
+                    ..Default::default()
+                };
+
+                let response = operation.call(target, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
+                response.results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))
             };
-
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
-            response.results.iter().try_for_each(|it| Error::check(it.error_code, it.error_message.as_deref()))
-        };
-        operation.on_controller(send).await
+            operation.on_controller(send).await
+        })
     }
 }

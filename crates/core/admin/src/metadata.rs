@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::Target;
 use ottla_extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
@@ -35,10 +36,12 @@ impl Admin {
     ///
     /// # Errors
     /// Fails if the broker does not respond in time.
-    pub async fn metadata_of(&self, target: Target, names: Option<Vec<String>>) -> Result<Metadata> {
-        let operation = self.operation("fetching the metadata");
-        let names = &names;
-        operation.retry(|_| async move { metadata(operation.request_metadata(target, names.clone()).await?) }).await
+    pub fn metadata_of(&self, target: Target, names: Option<Vec<String>>) -> BoxFuture<'_, Result<Metadata>> {
+        Box::pin(async move {
+            let operation = self.operation("fetching the metadata");
+            let names = &names;
+            operation.retry(|_| async move { metadata(operation.request_metadata(target, names.clone()).await?) }).await
+        })
     }
 
     /// Like [`Self::metadata`], but also returns the topics that a restore or a mirror hides from clients. Their replicas
@@ -46,38 +49,44 @@ impl Admin {
     ///
     /// # Errors
     /// Fails if no broker responds in time.
-    pub async fn metadata_with_hidden_topics(&self) -> Result<Metadata> {
-        let build = |version| {
-            let allow_auto_topic_creation = version < FIRST_VERSION_WITHOUT_AUTO_CREATION;
-            let mut request = MetadataRequest { topics: None, allow_auto_topic_creation, ..Default::default() };
-            if version >= FIRST_VERSION_WITH_TAGS {
-                HIDDEN_TOPICS_TAG.mark(&mut request.unknown_tagged_fields);
-            }
-            request
-        };
+    pub fn metadata_with_hidden_topics(&self) -> BoxFuture<'_, Result<Metadata>> {
+        Box::pin(async move {
+            let build = |version| {
+                let allow_auto_topic_creation = version < FIRST_VERSION_WITHOUT_AUTO_CREATION;
+                let mut request = MetadataRequest { topics: None, allow_auto_topic_creation, ..Default::default() };
+                if version >= FIRST_VERSION_WITH_TAGS {
+                    HIDDEN_TOPICS_TAG.mark(&mut request.unknown_tagged_fields);
+                }
+                request
+            };
 
-        let operation = self.operation("fetching the metadata");
-        operation
-            .retry(|_| async move { metadata(checked(operation.call_with(Target::Any, i16::MAX, build).await?)?) })
-            .await
+            let operation = self.operation("fetching the metadata");
+            operation
+                .retry(|_| async move { metadata(checked(operation.call_with(Target::Any, i16::MAX, build).await?)?) })
+                .await
+        })
     }
 
     /// Returns the brokers, without topics.
     ///
     /// # Errors
     /// Fails if no broker responds in time.
-    pub async fn describe_cluster(&self) -> Result<Metadata> {
-        let operation = self.operation("describing the cluster");
-        operation.retry(|_| operation.cluster()).await
+    pub fn describe_cluster(&self) -> BoxFuture<'_, Result<Metadata>> {
+        Box::pin(async move {
+            let operation = self.operation("describing the cluster");
+            operation.retry(|_| operation.cluster()).await
+        })
     }
 
     /// Describes a topic. This never creates it, whatever `auto.create.topics.enable` is.
     ///
     /// # Errors
     /// UNKNOWN_TOPIC_OR_PARTITION, without retries, if the topic does not exist.
-    pub async fn describe_topic(&self, name: &str) -> Result<TopicDescription> {
-        let operation = self.operation("describing the topic");
-        operation.retry(|_| operation.topic(Target::Any, name)).await
+    pub fn describe_topic<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<TopicDescription>> {
+        Box::pin(async move {
+            let operation = self.operation("describing the topic");
+            operation.retry(|_| operation.topic(Target::Any, name)).await
+        })
     }
 }
 

@@ -114,36 +114,22 @@ impl Operation<'_> {
         L: Future<Output = Result<Results<K, Target>>>,
         S: Future<Output = Result<Results<K, V>>>,
     {
-        let mut results: Results<K, V> = items.into_iter().map(|item| (item, Err(self.timed_out()))).collect();
+        let mut results = Results::new();
+        results.extend(items.into_iter().map(|item| (item, Err(self.timed_out()))));
+
         let mut pending: Vec<K> = results.keys().cloned().collect();
         let mut failures = 0;
         while !pending.is_empty() {
-            let mut by_target = BTreeMap::<_, Vec<K>>::new();
-            let mut outcomes = Vec::new();
-            for (item, target) in complete(pending.clone(), locate(pending.clone(), failures).await) {
-                match target {
-                    Ok(Target::Any) => by_target.entry(None).or_default().push(item),
-                    Ok(Target::Broker(node)) => by_target.entry(Some(node)).or_default().push(item),
-                    Err(error) => outcomes.push((item, Err(error))),
-                }
-            }
+            let located = complete(pending.clone(), locate(pending.clone(), failures).await);
 
             let mut requests = Vec::new();
-            for (node, items) in by_target {
-                for (rank, items) in items.chunks(per_request).map(<[K]>::to_vec).enumerate() {
-                    let response = send(node.map_or(Target::Any, Target::Broker), items.clone());
-                    requests.push((rank, async move { complete(items, response.await) }));
-                }
+            for (target, items) in split_into_requests(located, per_request, &mut results) {
+                let response = send(target, items.clone());
+                requests.push(async move { complete(items, response.await) });
             }
 
-            // Interleave the requests by broker, so that the brokers work in parallel.
-            requests.sort_by_key(|(rank, _)| *rank);
-
-            let (_, requests): (Vec<_>, Vec<_>) = requests.into_iter().unzip();
-            outcomes.extend(concurrently(requests).await.into_iter().flatten());
-
-            for (item, outcome) in outcomes {
-                results.entry(item).and_modify(|result| update(result, outcome));
+            for outcomes in concurrently(requests).await {
+                update_each(&mut results, outcomes);
             }
 
             pending.retain(|item| results[item].as_ref().is_err_and(is_transient));
@@ -195,7 +181,11 @@ impl Operation<'_> {
 /// # Errors
 /// The first error of an item.
 pub fn all<K: Ord, V, E>(results: BTreeMap<K, Result<V, E>>) -> Result<BTreeMap<K, V>, E> {
-    results.into_iter().map(|(key, result)| Ok((key, result?))).collect()
+    let mut values = BTreeMap::new();
+    for (key, result) in results {
+        values.insert(key, result?);
+    }
+    Ok(values)
 }
 
 /// Returns the value of a call with one item.
@@ -237,14 +227,61 @@ pub(crate) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> 
 
 /// Returns exactly one result per item, whatever the response contains.
 pub(crate) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K, V>>) -> Results<K, V> {
-    let results = items.into_iter().map(|item| {
+    let mut results = Results::new();
+    for item in items {
         let result = match &mut response {
             Ok(results) => results.remove(&item).unwrap_or_else(|| Err(omitted())),
             Err(error) => Err(error.clone()),
         };
-        (item, result)
-    });
-    results.collect()
+        results.insert(item, result);
+    }
+    results
+}
+
+/// Returns a map with one entry. `BTreeMap::from` would compile a sort for it.
+pub(crate) fn single<K: Ord, V>(key: K, value: V) -> BTreeMap<K, V> {
+    let mut map = BTreeMap::new();
+    map.insert(key, value);
+    map
+}
+
+/// Groups the items by their brokers, with up to `per_request` in a request. The requests are interleaved by broker, so
+/// that the brokers work in parallel. An item without a broker gets its error in `results` instead.
+fn split_into_requests<K: Ord, V>(
+    located: Results<K, Target>,
+    per_request: usize,
+    results: &mut Results<K, V>,
+) -> Vec<(Target, Vec<K>)> {
+    let mut by_broker = BTreeMap::<_, Vec<K>>::new();
+    for (item, target) in located {
+        match target {
+            Ok(Target::Any) => by_broker.entry(None).or_default().push(item),
+            Ok(Target::Broker(node)) => by_broker.entry(Some(node)).or_default().push(item),
+            Err(error) => {
+                results.entry(item).and_modify(|result| update(result, Err(error)));
+            }
+        }
+    }
+
+    let mut queues = Vec::new();
+    for (broker, items) in by_broker {
+        queues.push((broker.map_or(Target::Any, Target::Broker), items.into_iter()));
+    }
+
+    let mut requests = Vec::new();
+    while !queues.is_empty() {
+        for (target, items) in &mut queues {
+            requests.push((*target, items.take(per_request).collect()));
+        }
+        queues.retain(|(_, items)| items.len() > 0);
+    }
+    requests
+}
+
+fn update_each<K: Ord, V>(results: &mut Results<K, V>, outcomes: Results<K, V>) {
+    for (item, outcome) in outcomes {
+        results.entry(item).and_modify(|result| update(result, outcome));
+    }
 }
 
 /// Replaces a result with that of a new attempt. If the new attempt ran into the deadline, keeps the earlier error,
@@ -252,5 +289,26 @@ pub(crate) fn complete<K: Ord, V>(items: Vec<K>, mut response: Result<Results<K,
 fn update<T>(result: &mut Result<T>, new: Result<T>) {
     if !matches!(new, Err(Error::TimedOut { connection: None, .. })) {
         *result = new;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn requests_are_bounded_and_take_turns_between_the_brokers() {
+        let first = Target::Broker(NodeId::new(1));
+        let second = Target::Broker(NodeId::new(2));
+        let offline = Error::from(ErrorCode::LeaderNotAvailable);
+        let located = [('a', Ok(first)), ('b', Ok(second)), ('c', Ok(first)), ('d', Ok(first)), ('e', Err(offline))];
+        let mut results: Results<char, ()> = single('e', Ok(()));
+
+        let requests = split_into_requests(located.into(), 2, &mut results);
+
+        assert_eq!(requests, [(first, vec!['a', 'c']), (second, vec!['b']), (first, vec!['d'])]);
+        assert_eq!(results[&'e'].as_ref().unwrap_err().code(), Some(ErrorCode::LeaderNotAvailable));
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_extension::balancer::BalancerStatus;
@@ -17,7 +18,7 @@ use ottla_protocol::messages::{
 use crate::admin::Admin;
 use crate::error::{Error, Result};
 use crate::metadata::node_ids;
-use crate::operation::Results;
+use crate::operation::{Operation, Results};
 
 /// A reassignment in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +47,7 @@ impl Admin {
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
     ) -> Results<TopicPartition, ()> {
-        self.reassign(&BTreeMap::from_iter(targets), true).await
+        self.reassign(Vec::from_iter(targets), true).await
     }
 
     /// Like [`Self::alter_partition_reassignments`], but a partition fails with INVALID_REPLICATION_FACTOR if its
@@ -55,39 +56,44 @@ impl Admin {
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
     ) -> Results<TopicPartition, ()> {
-        self.reassign(&BTreeMap::from_iter(targets), false).await
+        self.reassign(Vec::from_iter(targets), false).await
     }
 
-    async fn reassign(
+    fn reassign(
         &self,
-        targets: &BTreeMap<TopicPartition, Option<Vec<NodeId>>>,
+        targets: Vec<(TopicPartition, Option<Vec<NodeId>>)>,
         may_change_factor: bool,
-    ) -> Results<TopicPartition, ()> {
-        let operation = self.operation("reassigning partitions");
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let partition = |partition: &TopicPartition| ReassignablePartition {
-                partition_index: partition.partition.get(),
-                replicas: targets[partition].as_ref().map(|replicas| replicas.iter().map(|node| node.get()).collect()),
-                ..Default::default()
+    ) -> BoxFuture<'_, Results<TopicPartition, ()>> {
+        Box::pin(async move {
+            let operation = self.operation("reassigning partitions");
+            let targets = &BTreeMap::from_iter(targets);
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let partition = |partition: &TopicPartition| ReassignablePartition {
+                    partition_index: partition.partition.get(),
+                    replicas: targets[partition]
+                        .as_ref()
+                        .map(|replicas| replicas.iter().map(|node| node.get()).collect()),
+                    ..Default::default()
+                };
+
+                let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
+                let topics = nest(&partitions, partition, topic);
+                let timeout_ms = operation.timeout_ms();
+                let build = move |version| AlterPartitionReassignmentsRequest {
+                    topics: topics.clone(),
+                    timeout_ms,
+                    allow_replication_factor_change: may_change_factor || version == 0,
+                    ..Default::default()
+                };
+
+                let response = operation.call_with(target, i16::MAX, build).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
+
+                let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
+                Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
             };
-
-            let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
-            let topics = nest(&partitions, partition, topic);
-            let timeout_ms = operation.timeout_ms();
-            let build = move |version| AlterPartitionReassignmentsRequest {
-                topics: topics.clone(),
-                timeout_ms,
-                allow_replication_factor_change: may_change_factor || version == 0,
-                ..Default::default()
-            };
-
-            let response = operation.call_with(target, i16::MAX, build).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
-
-            let topics = response.responses.into_iter().map(|it| (it.name, it.partitions));
-            Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
-        };
-        operation.items_on_controller(Vec::from_iter(targets.keys().cloned()), send).await
+            operation.items_on_controller(Vec::from_iter(targets.keys().cloned()), send).await
+        })
     }
 
     /// Returns the reassignments that are in progress.
@@ -100,29 +106,31 @@ impl Admin {
 
     /// Also returns the state of the balancer as JSON, if the active controller runs Ottla. Its fields are not stable.
     #[doc(hidden)]
-    pub async fn list_reassignments_and_balancer(
+    pub fn list_reassignments_and_balancer(
         &self,
-    ) -> Result<(BTreeMap<TopicPartition, Reassignment>, Option<BalancerStatus>)> {
-        let operation = self.operation("listing reassignments");
-        let send = |target| async move {
-            let timeout_ms = operation.timeout_ms();
-            let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
-            WANTS_BALANCER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
+    ) -> BoxFuture<'_, Result<(BTreeMap<TopicPartition, Reassignment>, Option<BalancerStatus>)>> {
+        Box::pin(async move {
+            let operation = self.operation("listing reassignments");
+            let send = |target| async move {
+                let timeout_ms = operation.timeout_ms();
+                let mut request = ListPartitionReassignmentsRequest { timeout_ms, topics: None, ..Default::default() };
+                WANTS_BALANCER_STATUS_TAG.mark(&mut request.unknown_tagged_fields);
 
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
+                let response = operation.call(target, request).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
 
-            let status =
-                BALANCER_STATUS_TAG.try_read(&response.unknown_tagged_fields).or(Err(ErrorCode::CorruptMessage))?;
+                let status =
+                    BALANCER_STATUS_TAG.try_read(&response.unknown_tagged_fields).or(Err(ErrorCode::CorruptMessage))?;
 
-            let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
-                let [replicas, adding, removing] =
-                    [partition.replicas, partition.adding_replicas, partition.removing_replicas].map(node_ids);
-                (partition.partition_index, Reassignment { replicas, adding, removing })
-            });
-            Ok((running, status))
-        };
-        operation.on_controller(send).await
+                let running = flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
+                    let [replicas, adding, removing] =
+                        [partition.replicas, partition.adding_replicas, partition.removing_replicas].map(node_ids);
+                    (partition.partition_index, Reassignment { replicas, adding, removing })
+                });
+                Ok((running, status))
+            };
+            operation.on_controller(send).await
+        })
     }
 
     /// Elects a leader for each partition. A partition fails with ELECTION_NOT_NEEDED if the election would not change
@@ -132,22 +140,33 @@ impl Admin {
         election: Election,
         partitions: impl IntoIterator<Item = TopicPartition>,
     ) -> Results<TopicPartition, ()> {
-        let operation = self.operation("electing leaders");
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let topic = |topic, partitions| TopicPartitions { topic, partitions, ..Default::default() };
-            let request = ElectLeadersRequest {
-                election_type: election as i8,
-                topic_partitions: Some(nest(&partitions, |it| it.partition.get(), topic)),
-                timeout_ms: operation.timeout_ms(),
-                ..Default::default()
+        self.operation("electing leaders").elect_leaders(election, Vec::from_iter(partitions)).await
+    }
+}
+
+impl<'a> Operation<'a> {
+    fn elect_leaders(
+        self,
+        election: Election,
+        partitions: Vec<TopicPartition>,
+    ) -> BoxFuture<'a, Results<TopicPartition, ()>> {
+        Box::pin(async move {
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let topic = |topic, partitions| TopicPartitions { topic, partitions, ..Default::default() };
+                let request = ElectLeadersRequest {
+                    election_type: election as i8,
+                    topic_partitions: Some(nest(&partitions, |it| it.partition.get(), topic)),
+                    timeout_ms: self.timeout_ms(),
+                    ..Default::default()
+                };
+
+                let response = self.call(target, request).await?;
+                Error::check(response.error_code, None)?;
+
+                let topics = response.replica_election_results.into_iter().map(|it| (it.topic, it.partition_result));
+                Ok(flatten(topics, |it| (it.partition_id, Error::check(it.error_code, it.error_message.as_deref()))))
             };
-
-            let response = operation.call(target, request).await?;
-            Error::check(response.error_code, None)?;
-
-            let topics = response.replica_election_results.into_iter().map(|it| (it.topic, it.partition_result));
-            Ok(flatten(topics, |it| (it.partition_id, Error::check(it.error_code, it.error_message.as_deref()))))
-        };
-        operation.items_on_controller(partitions, send).await
+            self.items_on_controller(partitions, send).await
+        })
     }
 }

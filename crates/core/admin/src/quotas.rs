@@ -1,5 +1,6 @@
 //! Client quotas (KIP-546).
 
+use futures_util::future::BoxFuture;
 use ottla_access::quota::{QuotaEntity, QuotaKey, Quotas};
 use ottla_client_core::Target;
 use ottla_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -14,23 +15,25 @@ impl Admin {
     ///
     /// # Errors
     /// CLUSTER_AUTHORIZATION_FAILED without permission to describe the cluster's configuration.
-    pub async fn describe_quotas(&self) -> Result<Quotas> {
-        let operation = self.operation("describing quotas");
-        let attempt = |_| async move {
-            // A filter that is empty and not strict matches every entity.
-            let response = operation.call(Target::Any, DescribeClientQuotasRequest::default()).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
+    pub fn describe_quotas(&self) -> BoxFuture<'_, Result<Quotas>> {
+        Box::pin(async move {
+            let operation = self.operation("describing quotas");
+            let attempt = |_| async move {
+                // A filter that is empty and not strict matches every entity.
+                let response = operation.call(Target::Any, DescribeClientQuotasRequest::default()).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
 
-            let mut quotas = Quotas::default();
-            for entry in response.entries.unwrap_or_default() {
-                let parts = entry.entity.iter().map(|it| (it.entity_type.as_str(), it.entity_name.clone()));
-                let Some(entity) = QuotaEntity::from_parts(parts) else { continue };
-                entry.values.iter().for_each(|it| quotas.set(entity.clone(), &it.key, Some(it.value)));
-            }
+                let mut quotas = Quotas::default();
+                for entry in response.entries.unwrap_or_default() {
+                    let parts = entry.entity.iter().map(|it| (it.entity_type.as_str(), it.entity_name.clone()));
+                    let Some(entity) = QuotaEntity::from_parts(parts) else { continue };
+                    entry.values.iter().for_each(|it| quotas.set(entity.clone(), &it.key, Some(it.value)));
+                }
 
-            Ok(quotas)
-        };
-        operation.retry(attempt).await
+                Ok(quotas)
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Sets quotas of an entity, and removes those whose value is `None`. Its other quotas do not change.
@@ -49,14 +52,16 @@ impl Admin {
         self.send_quota_changes(entry(entity, changes), true).await
     }
 
-    async fn send_quota_changes(&self, entry: EntryData, validate_only: bool) -> Result<()> {
-        let operation = self.operation("changing quotas");
-        let request = &AlterClientQuotasRequest { entries: vec![entry], validate_only, ..Default::default() };
-        let attempt = |_| async move {
-            let result = operation.call(Target::Any, request.clone()).await?.entries.pop().ok_or_else(omitted)?;
-            Error::check(result.error_code, result.error_message.as_deref())
-        };
-        operation.retry(attempt).await
+    fn send_quota_changes(&self, entry: EntryData, validate_only: bool) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("changing quotas");
+            let request = &AlterClientQuotasRequest { entries: vec![entry], validate_only, ..Default::default() };
+            let attempt = |_| async move {
+                let result = operation.call(Target::Any, request.clone()).await?.entries.pop().ok_or_else(omitted)?;
+                Error::check(result.error_code, result.error_message.as_deref())
+            };
+            operation.retry(attempt).await
+        })
     }
 }
 

@@ -10,7 +10,9 @@ use ottla_protocol::ids::NodeId;
 use crate::admin::Admin;
 use crate::description::TopicDescription;
 use crate::error::{Error, Result};
-use crate::operation::{ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted, only};
+use crate::operation::{
+    ITEMS_PER_REQUEST, Operation, Results, complete, concurrently, is_transient, omitted, only, single,
+};
 
 impl Admin {
     /// Sends a request that has no typed call to the leaders of partitions. `build` receives all of a leader's items in
@@ -48,16 +50,17 @@ impl Operation<'_> {
                 let leader = |partition: &TopicPartition| {
                     leader_of(known.topic(&partition.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?, partition)
                 };
-                return Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect());
+                return Ok(locate_each(items, &|item| leader(partition_of(item))));
             }
 
-            let names: BTreeSet<_> = items.iter().map(|item| partition_of(item).topic.to_string()).collect();
+            let mut names = BTreeSet::new();
+            names.extend(items.iter().map(|item| partition_of(item).topic.to_string()));
             let topics = self.topics(Target::Any, names.into_iter().collect()).await?;
             let leader = |partition: &TopicPartition| {
                 let topic = topics.get(&*partition.topic).ok_or_else(omitted)?.as_ref().map_err(Error::clone)?;
                 leader_of(topic, partition)
             };
-            Ok(items.iter().map(|item| (item.clone(), leader(partition_of(item)))).collect())
+            Ok(locate_each(items, &|item| leader(partition_of(item))))
         };
 
         let send = |target, items| {
@@ -140,7 +143,7 @@ impl Operation<'_> {
         send: impl Fn(Target) -> S,
     ) -> Result<()> {
         let send = &send;
-        let send = |target, _| async move { Ok(Results::from([((), send(target).await)])) };
+        let send = |target, _| async move { Ok(single((), send(target).await)) };
         only(self.change_each_once(repeated, [()], send).await)
     }
 
@@ -181,7 +184,7 @@ impl Operation<'_> {
     ) -> Results<K, V> {
         let locate = |items: Vec<K>, failures| async move {
             let controller = self.controller(failures).await?;
-            Ok(items.into_iter().map(|item| (item, Ok(controller))).collect())
+            Ok(locate_each(items, &|_| Ok(controller)))
         };
         self.route(items, ITEMS_PER_REQUEST, locate, send).await
     }
@@ -202,7 +205,8 @@ impl Operation<'_> {
                 requests.push(async move { (id, response.await) });
             }
 
-            let results = Results::from_iter(concurrently(requests).await);
+            let mut results = Results::new();
+            results.extend(concurrently(requests).await);
             let should_retry = results.values().any(|result| result.as_ref().is_err_and(is_transient));
             if !should_retry || !self.back_off(&mut failures).await {
                 return Ok(results);
@@ -241,13 +245,22 @@ impl Operation<'_> {
             Error::check(code, message.as_deref()).map(|()| Target::Broker(NodeId::new(node)))
         };
         if response.coordinators.is_empty() {
-            return Ok([(first, located(response.error_code, response.error_message, response.node_id))].into());
+            return Ok(single(first, located(response.error_code, response.error_message, response.node_id)));
         }
 
         let found = response.coordinators.into_iter();
         let found = found.map(|it| (it.key, located(it.error_code, it.error_message, it.node_id)));
         Ok(complete(requested, Ok(found.collect())))
     }
+}
+
+fn locate_each<K: Ord>(items: Vec<K>, locate: &dyn Fn(&K) -> Result<Target>) -> Results<K, Target> {
+    let mut located = Results::new();
+    for item in items {
+        let target = locate(&item);
+        located.insert(item, target);
+    }
+    located
 }
 
 fn leader_of(topic: &TopicDescription, partition: &TopicPartition) -> Result<Target> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
@@ -82,12 +83,14 @@ impl Admin {
     }
 
     /// Like [`Self::create_topic`], with a result for each topic.
-    pub async fn create_topics(&self, topics: Vec<NewTopic>) -> Results<Arc<str>, CreatedTopic> {
-        let operation = self.operation("creating the topic");
-        let results = operation.create_topics(topics, false).await;
+    pub fn create_topics(&self, topics: Vec<NewTopic>) -> BoxFuture<'_, Results<Arc<str>, CreatedTopic>> {
+        Box::pin(async move {
+            let operation = self.operation("creating the topic");
+            let results = operation.create_topics(topics, false).await;
 
-        operation.await_propagation(&succeeded(&results), |topic| topic.is_some()).await;
-        results
+            operation.await_propagation(&succeeded(&results), |topic| topic.is_some()).await;
+            results
+        })
     }
 
     /// Checks whether a topic could be created, without creating it.
@@ -99,8 +102,8 @@ impl Admin {
     }
 
     /// Like [`Self::validate_topic`], with a result for each topic.
-    pub async fn validate_topics(&self, topics: Vec<NewTopic>) -> Results<Arc<str>, CreatedTopic> {
-        self.operation("validating the topic").create_topics(topics, true).await
+    pub fn validate_topics(&self, topics: Vec<NewTopic>) -> BoxFuture<'_, Results<Arc<str>, CreatedTopic>> {
+        Box::pin(async move { self.operation("validating the topic").create_topics(topics, true).await })
     }
 
     /// Deletes a topic with its records, and waits up to 2 s for all brokers to apply the deletion.
@@ -113,51 +116,56 @@ impl Admin {
     }
 
     /// Like [`Self::delete_topic`], with a result for each topic.
-    pub async fn delete_topics(&self, names: Vec<String>) -> Results<String, ()> {
-        let operation = self.operation("deleting the topic");
-        let send = |target, names: Vec<String>| async move {
-            let timeout_ms = operation.timeout_ms();
-            let build = move |version| {
-                let mut request = DeleteTopicsRequest { timeout_ms, ..Default::default() };
-                if version >= FIRST_DELETE_VERSION_WITH_IDS {
-                    let topic = |name| DeleteTopicState { name: Some(name), ..Default::default() };
-                    request.topics = names.iter().cloned().map(topic).collect();
-                } else {
-                    request.topic_names.clone_from(&names);
-                }
-                request
+    pub fn delete_topics(&self, names: Vec<String>) -> BoxFuture<'_, Results<String, ()>> {
+        Box::pin(async move {
+            let operation = self.operation("deleting the topic");
+            let send = |target, names: Vec<String>| async move {
+                let timeout_ms = operation.timeout_ms();
+                let build = move |version| {
+                    let mut request = DeleteTopicsRequest { timeout_ms, ..Default::default() };
+                    if version >= FIRST_DELETE_VERSION_WITH_IDS {
+                        let topic = |name| DeleteTopicState { name: Some(name), ..Default::default() };
+                        request.topics = names.iter().cloned().map(topic).collect();
+                    } else {
+                        request.topic_names.clone_from(&names);
+                    }
+                    request
+                };
+
+                let results = operation.call_with(target, i16::MAX, build).await?.responses.into_iter();
+                let results =
+                    results.filter_map(|it| Some((it.name?, Error::check(it.error_code, it.error_message.as_deref()))));
+                Ok(results.collect())
             };
+            let results = operation.change_each_once(ErrorCode::UnknownTopicOrPartition, names, send).await;
 
-            let results = operation.call_with(target, i16::MAX, build).await?.responses.into_iter();
-            let results =
-                results.filter_map(|it| Some((it.name?, Error::check(it.error_code, it.error_message.as_deref()))));
-            Ok(results.collect())
-        };
-        let results = operation.change_each_once(ErrorCode::UnknownTopicOrPartition, names, send).await;
-
-        operation.await_propagation(&succeeded(&results), |topic| topic.is_none()).await;
-        results
+            operation.await_propagation(&succeeded(&results), |topic| topic.is_none()).await;
+            results
+        })
     }
 
     /// Deletes topics by id (KIP-516), so that a newer topic with the same name stays.
     ///
     /// # Errors
     /// The first error of a topic. One that is gone already is no error.
-    pub async fn delete_topics_by_id(&self, ids: &[TopicId]) -> Result<()> {
-        let operation = self.operation("deleting the topic");
-        for ids in ids.chunks(CHANGES_PER_REQUEST) {
-            let send = |target| async move {
-                let topic = |id: &TopicId| DeleteTopicState { name: None, topic_id: *id, ..Default::default() };
-                let topics = ids.iter().map(topic).collect();
-                let request = DeleteTopicsRequest { topics, timeout_ms: operation.timeout_ms(), ..Default::default() };
+    pub fn delete_topics_by_id<'a>(&'a self, ids: &'a [TopicId]) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("deleting the topic");
+            for ids in ids.chunks(CHANGES_PER_REQUEST) {
+                let send = |target| async move {
+                    let topic = |id: &TopicId| DeleteTopicState { name: None, topic_id: *id, ..Default::default() };
+                    let topics = ids.iter().map(topic).collect();
+                    let request =
+                        DeleteTopicsRequest { topics, timeout_ms: operation.timeout_ms(), ..Default::default() };
 
-                let results = operation.call(target, request).await?.responses;
-                let mut remaining = results.iter().filter(|it| it.error_code != ErrorCode::UnknownTopicId.code());
-                remaining.try_for_each(|result| Error::check(result.error_code, result.error_message.as_deref()))
-            };
-            operation.on_controller(send).await?;
-        }
-        Ok(())
+                    let results = operation.call(target, request).await?.responses;
+                    let mut remaining = results.iter().filter(|it| it.error_code != ErrorCode::UnknownTopicId.code());
+                    remaining.try_for_each(|result| Error::check(result.error_code, result.error_message.as_deref()))
+                };
+                operation.on_controller(send).await?;
+            }
+            Ok(())
+        })
     }
 
     /// Increases a topic's partition count to `total`, and waits up to 2 s for all brokers to apply the change.
@@ -166,25 +174,29 @@ impl Admin {
     /// # Errors
     /// INVALID_PARTITIONS if the topic already has `total` partitions or more. The call succeeds despite this error if
     /// an earlier attempt got no response, because that attempt may have added the partitions.
-    pub async fn create_partitions(&self, name: &str, total: i32) -> Result<()> {
-        let operation = self.operation("adding partitions");
-        let send = |target| operation.create_partitions(target, name, total, false);
-        operation.change_once(ErrorCode::InvalidPartitions, send).await?;
+    pub fn create_partitions<'a>(&'a self, name: &'a str, total: i32) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("adding partitions");
+            let send = |target| operation.create_partitions(target, name, total, false);
+            operation.change_once(ErrorCode::InvalidPartitions, send).await?;
 
-        let total = usize::try_from(total).unwrap_or(0);
-        operation
-            .await_propagation(&[name.to_owned()], |it| it.is_some_and(|topic| topic.partitions.len() >= total))
-            .await;
-        Ok(())
+            let total = usize::try_from(total).unwrap_or(0);
+            operation
+                .await_propagation(&[name.to_owned()], |it| it.is_some_and(|topic| topic.partitions.len() >= total))
+                .await;
+            Ok(())
+        })
     }
 
     /// Checks whether a topic's partition count could be increased to `total`, without changing it.
     ///
     /// # Errors
     /// As for [`Self::create_partitions`].
-    pub async fn validate_partitions(&self, name: &str, total: i32) -> Result<()> {
-        let operation = self.operation("validating the partitions");
-        operation.on_controller(|target| operation.create_partitions(target, name, total, true)).await
+    pub fn validate_partitions<'a>(&'a self, name: &'a str, total: i32) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("validating the partitions");
+            operation.on_controller(|target| operation.create_partitions(target, name, total, true)).await
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! Inspects and aborts transactions (KIP-664). Inspecting needs Kafka 3.0.
 
+use futures_util::future::BoxFuture;
 use ottla_client_core::CoordinatorType;
 use ottla_client_core::TopicPartition;
 use ottla_client_core::requests::{self, flatten, nest};
@@ -12,7 +13,7 @@ use ottla_protocol::messages::{
 
 use crate::admin::Admin;
 use crate::error::{Error, Result};
-use crate::operation::{ITEMS_PER_REQUEST, Results, omitted};
+use crate::operation::{ITEMS_PER_REQUEST, Operation, Results, omitted};
 
 /// The transaction timeout in the InitProducerId request that fences a producer. No transaction uses this timeout, but
 /// it must be within the broker's limit.
@@ -62,20 +63,22 @@ impl Admin {
     ///
     /// # Errors
     /// Fails if the brokers of the cluster cannot be determined.
-    pub async fn list_transactions(&self) -> Result<Results<NodeId, Vec<TransactionListing>>> {
-        let operation = self.operation("listing transactions");
-        let send = |target| async move {
-            let response = operation.call(target, ListTransactionsRequest::default()).await?;
-            Error::check(response.error_code, None)?;
+    pub fn list_transactions(&self) -> BoxFuture<'_, Result<Results<NodeId, Vec<TransactionListing>>>> {
+        Box::pin(async move {
+            let operation = self.operation("listing transactions");
+            let send = |target| async move {
+                let response = operation.call(target, ListTransactionsRequest::default()).await?;
+                Error::check(response.error_code, None)?;
 
-            let listings = response.transaction_states.into_iter().map(|transaction| TransactionListing {
-                transactional_id: transaction.transactional_id,
-                producer_id: ProducerId::new(transaction.producer_id),
-                state: transaction.transaction_state,
-            });
-            Ok(listings.collect())
-        };
-        operation.on_all_brokers(send).await
+                let listings = response.transaction_states.into_iter().map(|transaction| TransactionListing {
+                    transactional_id: transaction.transactional_id,
+                    producer_id: ProducerId::new(transaction.producer_id),
+                    state: transaction.transaction_state,
+                });
+                Ok(listings.collect())
+            };
+            operation.on_all_brokers(send).await
+        })
     }
 
     /// Describes transactional ids. An id that does not exist fails with TRANSACTIONAL_ID_NOT_FOUND.
@@ -83,24 +86,7 @@ impl Admin {
         &self,
         ids: impl IntoIterator<Item = String>,
     ) -> Results<String, TransactionDescription> {
-        let operation = self.operation("describing transactions");
-        let send = |target, transactional_ids| async move {
-            let request = DescribeTransactionsRequest { transactional_ids, ..Default::default() };
-            let results = operation.call(target, request).await?.transaction_states.into_iter().map(|transaction| {
-                let topics = transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
-                let partitions: std::collections::BTreeMap<_, _> = flatten(topics, |index| (index, ()));
-                let description = TransactionDescription {
-                    state: transaction.transaction_state,
-                    producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
-                    timeout_ms: transaction.transaction_timeout_ms,
-                    start_time: Timestamp::from_wire(transaction.transaction_start_time_ms),
-                    partitions: partitions.into_keys().collect(),
-                };
-                (transaction.transactional_id, Error::check(transaction.error_code, None).map(|()| description))
-            });
-            Ok(results.collect())
-        };
-        operation.on_coordinators(CoordinatorType::Transaction, ids, ITEMS_PER_REQUEST, send).await
+        self.operation("describing transactions").describe_transactions(Vec::from_iter(ids)).await
     }
 
     /// Returns the producers that have recently written to each partition.
@@ -108,18 +94,7 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = TopicPartition>,
     ) -> Results<TopicPartition, Vec<ProducerState>> {
-        let operation = self.operation("describing producers");
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let response = operation.call(target, requests::describe_producers(&partitions)).await?;
-            Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
-                let producers = partition.active_producers.iter().map(producer_state).collect();
-                (
-                    partition.partition_index,
-                    Error::check(partition.error_code, partition.error_message.as_deref()).map(|()| producers),
-                )
-            }))
-        };
-        operation.on_leaders(partitions, ITEMS_PER_REQUEST, |it| it, send).await
+        self.operation("describing producers").describe_producers(Vec::from_iter(partitions)).await
     }
 
     /// Fences the producer of a transactional id, and waits until the coordinator has aborted its ongoing transaction.
@@ -127,17 +102,19 @@ impl Admin {
     ///
     /// # Errors
     /// Fails if the coordinator rejects the request, or does not end the transaction in time.
-    pub async fn fence_producer(&self, transactional_id: &str) -> Result<()> {
-        let operation = self.operation("fencing the producer");
-        let send = |target| async move {
-            let request = InitProducerIdRequest {
-                transactional_id: Some(transactional_id.into()),
-                transaction_timeout_ms: FENCING_TIMEOUT_MS,
-                ..Default::default()
+    pub fn fence_producer<'a>(&'a self, transactional_id: &'a str) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("fencing the producer");
+            let send = |target| async move {
+                let request = InitProducerIdRequest {
+                    transactional_id: Some(transactional_id.into()),
+                    transaction_timeout_ms: FENCING_TIMEOUT_MS,
+                    ..Default::default()
+                };
+                Error::check(operation.call(target, request).await?.error_code, None)
             };
-            Error::check(operation.call(target, request).await?.error_code, None)
-        };
-        operation.on_coordinator(CoordinatorType::Transaction, transactional_id, send).await
+            operation.on_coordinator(CoordinatorType::Transaction, transactional_id, send).await
+        })
     }
 
     /// Writes an abort marker for a producer to one partition, bypassing the coordinator.
@@ -147,25 +124,74 @@ impl Admin {
     ///
     /// # Errors
     /// INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED if `state` is out of date.
-    pub async fn abort_hanging_transaction(&self, partition: &TopicPartition, state: ProducerState) -> Result<()> {
-        let operation = self.operation("aborting the transaction");
-        let send = |target, partitions: Vec<TopicPartition>| async move {
-            let topic =
-                |name, partition_indexes| WritableTxnMarkerTopic { name, partition_indexes, ..Default::default() };
-            let markers = vec![WritableTxnMarker {
-                producer_id: state.producer.id.get(),
-                producer_epoch: state.producer.epoch.get(),
-                transaction_result: false,
-                topics: nest(&partitions, |it| it.partition.get(), topic),
-                coordinator_epoch: state.coordinator_epoch.unwrap_or(0),
-                ..Default::default()
-            }];
+    pub fn abort_hanging_transaction<'a>(
+        &'a self,
+        partition: &'a TopicPartition,
+        state: ProducerState,
+    ) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("aborting the transaction");
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let topic =
+                    |name, partition_indexes| WritableTxnMarkerTopic { name, partition_indexes, ..Default::default() };
+                let markers = vec![WritableTxnMarker {
+                    producer_id: state.producer.id.get(),
+                    producer_epoch: state.producer.epoch.get(),
+                    transaction_result: false,
+                    topics: nest(&partitions, |it| it.partition.get(), topic),
+                    coordinator_epoch: state.coordinator_epoch.unwrap_or(0),
+                    ..Default::default()
+                }];
 
-            let response = operation.call(target, WriteTxnMarkersRequest { markers, ..Default::default() }).await?;
-            let topics = response.markers.into_iter().flat_map(|it| it.topics).map(|it| (it.name, it.partitions));
-            Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None))))
-        };
-        operation.on_leaders([partition.clone()], 1, |it| it, send).await.remove(partition).ok_or_else(omitted)?
+                let response = operation.call(target, WriteTxnMarkersRequest { markers, ..Default::default() }).await?;
+                let topics = response.markers.into_iter().flat_map(|it| it.topics).map(|it| (it.name, it.partitions));
+                Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, None))))
+            };
+            operation.on_leaders([partition.clone()], 1, |it| it, send).await.remove(partition).ok_or_else(omitted)?
+        })
+    }
+}
+
+impl<'a> Operation<'a> {
+    fn describe_transactions(self, ids: Vec<String>) -> BoxFuture<'a, Results<String, TransactionDescription>> {
+        Box::pin(async move {
+            let send = |target, transactional_ids| async move {
+                let request = DescribeTransactionsRequest { transactional_ids, ..Default::default() };
+                let results = self.call(target, request).await?.transaction_states.into_iter().map(|transaction| {
+                    let topics = transaction.topics.into_iter().map(|topic| (topic.topic, topic.partitions));
+                    let partitions: std::collections::BTreeMap<_, _> = flatten(topics, |index| (index, ()));
+                    let description = TransactionDescription {
+                        state: transaction.transaction_state,
+                        producer: ProducerIdAndEpoch::new(transaction.producer_id, transaction.producer_epoch),
+                        timeout_ms: transaction.transaction_timeout_ms,
+                        start_time: Timestamp::from_wire(transaction.transaction_start_time_ms),
+                        partitions: partitions.into_keys().collect(),
+                    };
+                    (transaction.transactional_id, Error::check(transaction.error_code, None).map(|()| description))
+                });
+                Ok(results.collect())
+            };
+            self.on_coordinators(CoordinatorType::Transaction, ids, ITEMS_PER_REQUEST, send).await
+        })
+    }
+
+    fn describe_producers(
+        self,
+        partitions: Vec<TopicPartition>,
+    ) -> BoxFuture<'a, Results<TopicPartition, Vec<ProducerState>>> {
+        Box::pin(async move {
+            let send = |target, partitions: Vec<TopicPartition>| async move {
+                let response = self.call(target, requests::describe_producers(&partitions)).await?;
+                Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |partition| {
+                    let producers = partition.active_producers.iter().map(producer_state).collect();
+                    (
+                        partition.partition_index,
+                        Error::check(partition.error_code, partition.error_message.as_deref()).map(|()| producers),
+                    )
+                }))
+            };
+            self.on_leaders(partitions, ITEMS_PER_REQUEST, |it| it, send).await
+        })
     }
 }
 

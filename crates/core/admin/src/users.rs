@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::BoxFuture;
 use ottla_access::scram::ScramMechanism;
 use ottla_client_core::Target;
 use ottla_protocol::ErrorCode;
@@ -35,54 +36,65 @@ impl Admin {
     ///
     /// # Errors
     /// RESOURCE_NOT_FOUND if a named user has no credential.
-    pub async fn describe_users(&self, names: &[String]) -> Result<Vec<ScramUser>> {
-        let operation = self.operation("describing users");
-        let users = names.iter().map(|name| UserName { name: name.clone(), ..Default::default() });
-        let users = (!names.is_empty()).then_some(users.collect());
-        let request = &DescribeUserScramCredentialsRequest { users, ..Default::default() };
-        let attempt = |_| async move {
-            let response = operation.call(Target::Any, request.clone()).await?;
-            Error::check(response.error_code, response.error_message.as_deref())?;
-            let mut users = response.results.into_iter().map(scram_user).collect::<Result<Vec<_>>>()?;
-            users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
-            Ok(users)
-        };
-        operation.retry(attempt).await
+    pub fn describe_users<'a>(&'a self, names: &'a [String]) -> BoxFuture<'a, Result<Vec<ScramUser>>> {
+        Box::pin(async move {
+            let operation = self.operation("describing users");
+            let users = names.iter().map(|name| UserName { name: name.clone(), ..Default::default() });
+            let users = (!names.is_empty()).then_some(users.collect());
+            let request = &DescribeUserScramCredentialsRequest { users, ..Default::default() };
+            let attempt = |_| async move {
+                let response = operation.call(Target::Any, request.clone()).await?;
+                Error::check(response.error_code, response.error_message.as_deref())?;
+                let mut users = response.results.into_iter().map(scram_user).collect::<Result<Vec<_>>>()?;
+                users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+                Ok(users)
+            };
+            operation.retry(attempt).await
+        })
     }
 
     /// Stores hashed credentials, with one request per mechanism. A user's first error leaves its other ones unchanged.
     #[doc(hidden)]
-    pub async fn upsert_credentials(&self, upsertions: &[ScramCredentialUpsertion]) -> Results<String, ()> {
-        let operation = self.operation("setting the password");
-        let mut results = Results::new();
-        for mechanism in ScramMechanism::ALL {
-            let mut due = BTreeMap::new();
-            for upsertion in upsertions {
-                if upsertion.mechanism == mechanism.code() && results.get(&upsertion.name).is_none_or(Result::is_ok) {
-                    due.insert(upsertion.name.clone(), upsertion);
+    pub fn upsert_credentials<'a>(
+        &'a self,
+        upsertions: &'a [ScramCredentialUpsertion],
+    ) -> BoxFuture<'a, Results<String, ()>> {
+        Box::pin(async move {
+            let operation = self.operation("setting the password");
+            let mut results = Results::new();
+            for mechanism in ScramMechanism::ALL {
+                let mut due = BTreeMap::new();
+                for upsertion in upsertions {
+                    if upsertion.mechanism == mechanism.code() && results.get(&upsertion.name).is_none_or(Result::is_ok)
+                    {
+                        due.insert(upsertion.name.clone(), upsertion);
+                    }
                 }
-            }
 
-            let send = |target, names: Vec<String>| {
-                let upsertions = names.iter().map(|name| due[name].clone()).collect();
-                alter(operation, target, AlterUserScramCredentialsRequest { upsertions, ..Default::default() })
-            };
-            results.extend(operation.items_on_controller(Vec::from_iter(due.keys().cloned()), send).await);
-        }
-        results
+                let send = |target, names: Vec<String>| {
+                    let upsertions = names.iter().map(|name| due[name].clone()).collect();
+                    alter(operation, target, AlterUserScramCredentialsRequest { upsertions, ..Default::default() })
+                };
+                results.extend(operation.items_on_controller(Vec::from_iter(due.keys().cloned()), send).await);
+            }
+            results
+        })
     }
 
     /// Deletes a user's credential for one mechanism.
     ///
     /// # Errors
     /// RESOURCE_NOT_FOUND if the user has no such credential.
-    pub async fn delete_credential(&self, user: &str, mechanism: ScramMechanism) -> Result<()> {
-        let operation = self.operation("deleting the credential");
-        let deletion = ScramCredentialDeletion { name: user.into(), mechanism: mechanism.code(), ..Default::default() };
-        let request = AlterUserScramCredentialsRequest { deletions: vec![deletion], ..Default::default() };
-        let send = |target, _| alter(operation, target, request.clone());
-        let mut results = operation.change_each_once(ErrorCode::ResourceNotFound, [user.to_owned()], send).await;
-        results.remove(user).expect("each user has a result")
+    pub fn delete_credential<'a>(&'a self, user: &'a str, mechanism: ScramMechanism) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let operation = self.operation("deleting the credential");
+            let deletion =
+                ScramCredentialDeletion { name: user.into(), mechanism: mechanism.code(), ..Default::default() };
+            let request = AlterUserScramCredentialsRequest { deletions: vec![deletion], ..Default::default() };
+            let send = |target, _| alter(operation, target, request.clone());
+            let mut results = operation.change_each_once(ErrorCode::ResourceNotFound, [user.to_owned()], send).await;
+            results.remove(user).expect("each user has a result")
+        })
     }
 }
 
