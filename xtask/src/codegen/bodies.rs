@@ -51,6 +51,8 @@ mod prelude {
     pub(super) use crate::records::Records;
     pub(super) use crate::wire::{DecodeError, EncodeError, Message, Reader, Tags, UnknownTags, Writer};
 }
+use std::fmt;
+
 use crate::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 
 ";
@@ -58,7 +60,7 @@ use crate::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 fn body_enum(out: &mut String, suffix: &str, doc: &str, apis: &[(i16, String, &Message)]) {
     let _ = writeln!(
         out,
-        "/// {doc}\n#[derive(Debug, Clone, PartialEq)]\n#[allow(clippy::large_enum_variant, reason = \"a body is \
+        "/// {doc}\n#[derive(PartialEq)]\n#[allow(clippy::large_enum_variant, reason = \"a body is \
          moved a few times and never kept in bulk\")]\npub enum {suffix}Body {{"
     );
     for (_, name, _) in apis {
@@ -95,6 +97,26 @@ fn body_enum(out: &mut String, suffix: &str, doc: &str, apis: &[(i16, String, &M
         );
     }
     out.push('\n');
+
+    let variants = Vec::from_iter(apis.iter().map(|(_, name, _)| name.as_str()));
+    clone_and_debug(out, &format!("{suffix}Body"), &variants);
+}
+
+/// Implements `Clone` and `Debug` for an enum of messages. The derived methods are `#[inline]`, so each crate that
+/// called one would compile it again for every message.
+fn clone_and_debug(out: &mut String, name: &str, variants: &[&str]) {
+    let _ = writeln!(out, "impl Clone for {name} {{ fn clone(&self) -> Self {{ match self {{");
+    for variant in variants {
+        let _ = writeln!(out, "Self::{variant}(m) => Self::{variant}(m.clone()),");
+    }
+    out.push_str("} } }\n\n");
+
+    let _ = writeln!(out, "impl fmt::Debug for {name} {{ fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {{");
+    out.push_str("let (name, message): (&str, &dyn fmt::Debug) = match self {\n");
+    for variant in variants {
+        let _ = writeln!(out, "Self::{variant}(m) => ({variant:?}, m),");
+    }
+    out.push_str("};\nf.debug_tuple(name).field(message).finish() } }\n\n");
 }
 
 fn metadata_enum(out: &mut String, messages: &[Message]) {

@@ -50,9 +50,7 @@ pub trait Report: Argument {
     ///
     /// # Errors
     /// Those of [`ReportKind::read_json`], and CORRUPT_MESSAGE if the JSON is not a list of entries.
-    fn read(response: &DescribeClusterResponse) -> Result<Vec<Self::Entry>, ErrorCode> {
-        serde_json::from_slice(Self::KIND.read_json(response)?).map_err(|_| ErrorCode::CorruptMessage)
-    }
+    fn read(response: &DescribeClusterResponse) -> Result<Vec<Self::Entry>, ErrorCode>;
 }
 
 /// The data of the tagged field that requests a report.
@@ -92,6 +90,11 @@ macro_rules! reports {
         $(impl Report for $request {
             const KIND: ReportKind = ReportKind::$kind;
             type Entry = $entry;
+
+            // As a provided method, this would compile the parser again in each crate that calls it.
+            fn read(response: &DescribeClusterResponse) -> Result<Vec<$entry>, ErrorCode> {
+                serde_json::from_slice(Self::KIND.read_json(response)?).map_err(|_| ErrorCode::CorruptMessage)
+            }
         })+
     };
 }
