@@ -42,7 +42,7 @@ jobs:
         include:
           - xtask: clippy licenses advisories
             cache: lints
-          - xtask: tests simulation simulator
+          - xtask: tests simulation simulator codec
             cache: tests
           - xtask: conformance security remedies
             cache: tests

@@ -29,11 +29,14 @@ pub(crate) fn workflows(workspace: &Workspace) -> Result<()> {
 }
 
 pub(crate) fn clippy(workspace: &Workspace) -> Result<()> {
-    clippy_command(workspace, &[]).run()
+    clippy_command(workspace, &["--all-targets"]).run()?;
+
+    // `--all-targets` leaves out a test that does not run by default.
+    clippy_command(workspace, &["--test", "codec"]).run()
 }
 
 fn clippy_command(workspace: &Workspace, args: &[&str]) -> Command {
-    let mut command = workspace.command("cargo", &["clippy", "--quiet", "--workspace", "--all-targets"]);
+    let mut command = workspace.command("cargo", &["clippy", "--quiet", "--workspace"]);
     command.args(args).args(["--", "-D", "warnings"]);
     command
 }
@@ -42,7 +45,7 @@ fn clippy_command(workspace: &Workspace, args: &[&str]) -> Command {
 /// the need for Apple's SDK.
 pub(crate) fn macos(workspace: &Workspace) -> Result<()> {
     tools::require_rust_target(MACOS_TARGET)?;
-    let mut command = clippy_command(workspace, &["--target", MACOS_TARGET]);
+    let mut command = clippy_command(workspace, &["--all-targets", "--target", MACOS_TARGET]);
     if !cfg!(target_os = "macos") {
         command.envs([("CC_aarch64_apple_darwin", "true"), ("AR_aarch64_apple_darwin", "true"), ("SDKROOT", "/")]);
     }

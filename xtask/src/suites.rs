@@ -58,6 +58,7 @@ pub(crate) const CHECK: Suite = Suite {
         SIMULATION,
         Step::new("simulator", "injected bugs, scenarios with random faults, and the model of recovery", simulator)
             .needs(&[CC]),
+        Step::new("codec", "the generated messages, compared with the `kafka-protocol` crate", codec).needs(&[CC]),
         Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
         Step::pytest("kafka-tests", "a selection of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
         Step::pytest("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands")
@@ -146,6 +147,10 @@ fn tests(workspace: &Workspace) -> Result<()> {
 fn simulator(workspace: &Workspace) -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "--no-fail-fast", "--"];
     workspace.command("cargo", &args).args(SIMULATOR_TESTS).run()
+}
+
+fn codec(workspace: &Workspace) -> Result<()> {
+    workspace.cargo(&["test", "--quiet", "--workspace", "--test", "codec"])
 }
 
 fn model(workspace: &Workspace) -> Result<()> {

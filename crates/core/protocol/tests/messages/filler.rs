@@ -2,6 +2,9 @@
 
 use crate::schema::{FieldSchema, FieldType, MessageSchema, VersionRange};
 
+/// How many messages of each version the comparisons with other codecs generate.
+pub(crate) const SEEDS: u64 = 40;
+
 /// A small seeded generator (SplitMix64): the same seed gives the same bytes on every machine.
 pub(crate) struct Rng(pub(crate) u64);
 
