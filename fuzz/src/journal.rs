@@ -7,10 +7,10 @@ use std::io::IoSlice;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use ottla_storage_api::log::{LogWrite, PendingBatch};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::batches;
 use ottla_storage::{Disk, FileMode, JournalConfig, MemDisk};
+use ottla_storage_api::log::{LogWrite, PendingBatch};
 
 use crate::recovery::{LOG, batch, open_request, start};
 

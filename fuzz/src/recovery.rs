@@ -11,14 +11,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use ottla_storage_api::log::{CleanupPolicy, LogConfig, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification};
-use ottla_protocol::ids::{LogId, LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid};
+use ottla_protocol::ids::{
+    LeaderEpoch, LogId, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
+};
 use ottla_protocol::records::{
     BatchBuilder, BatchError, BatchView, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult, batches,
     end_txn_batch,
 };
 use ottla_storage::{
     Disk, DiskFile, FileMode, FileSlice, JournalConfig, LogManager, LogManagerConfig, MemDisk, StartError,
+};
+use ottla_storage_api::log::{
+    CleanupPolicy, LogConfig, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind, Verification,
 };
 
 pub(crate) const LOG: LogId = LogId { topic_id: Uuid::from_u128(77 << 70), partition: PartitionId::new(0) };

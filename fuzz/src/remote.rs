@@ -9,14 +9,14 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt as _, TryStreamExt as _};
-use ottla_storage_api::log::{
-    EpochCache, LogPrefix, LogRead, LogRestart, LogSearch, LogWrite, OffsetQuery, PendingBatch, Verification,
-};
-use ottla_storage_api::remote::{Lineage, RemoteJob, RemoteOutcome, RemoteRecord, RemoteSegment, SegmentState};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::records::batches;
 use ottla_storage::remote::{Bucket, Executor, Outcome, RemoteConfig, RemoteStorage};
 use ottla_storage::{JournalConfig, LogManager, MemDisk};
+use ottla_storage_api::log::{
+    EpochCache, LogPrefix, LogRead, LogRestart, LogSearch, LogWrite, OffsetQuery, PendingBatch, Verification,
+};
+use ottla_storage_api::remote::{Lineage, RemoteJob, RemoteOutcome, RemoteRecord, RemoteSegment, SegmentState};
 
 use crate::recovery::{LOG, batch, open_request, start};
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_storage_api::log::DiskJob;
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::Response;
 use ottla_engine::event::NoopObserver;
@@ -16,6 +15,7 @@ use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{LogQueue, LogQueues, Queued};
 use ottla_runtime::validation::{PendingChecks, Tier};
 use ottla_storage::{JournalConfig, LogManager, LogManagerConfig, RealDisk};
+use ottla_storage_api::log::DiskJob;
 
 pub(crate) const BROKER_PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;

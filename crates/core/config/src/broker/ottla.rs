@@ -1,5 +1,8 @@
 //! Ottla-specific properties. Add one only if Kafka has no equivalent.
 
+use ottla_extension::access::ACCESS_HOLD;
+use ottla_extension::loss::LOSSES_ACKNOWLEDGED;
+
 use super::key;
 use crate::Cost::Nothing;
 use crate::Owner::{Portable, ThisCluster};
@@ -8,8 +11,6 @@ use crate::UpdateMode::{ClusterWide, ReadOnly};
 use crate::Validator::{Any, AtLeast, Between, ListOf, OneOf, OneOfIgnoringCase};
 use crate::cost;
 use crate::typed::keys;
-use ottla_extension::access::ACCESS_HOLD;
-use ottla_extension::loss::LOSSES_ACKNOWLEDGED;
 
 const PROTOCOLS: &[&str] = &["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 

@@ -11,7 +11,8 @@ pub struct ForecastQuery {
     pub log: LogId,
     /// The offsets. One below the log start offset stands for the oldest record.
     pub offsets: Vec<Offset>,
-    /// Whether to count the [bytes below](ottla_extension::forecast::Forecast::bytes_below) each offset, which takes an index lookup.
+    /// Whether to count the [bytes below](ottla_extension::forecast::Forecast::bytes_below) each offset, which
+    /// takes an index lookup.
     pub counts_bytes: bool,
     /// The current wall-clock time.
     pub now: Timestamp,

@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, Timestamp, Uuid};
 
 use super::{DeletedLogBackup, HistoryId, LastTransaction, Lineage, RestorableTopic};
 use crate::log::StorageError;
-use ottla_extension::remote::Remnant;
 
 /// The longest time between two heartbeats of a cluster that has a backup.
 pub const MAX_HEARTBEAT_INTERVAL_MS: i64 = 10_000;

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_extension::tags::{METADATA_OFFSET_TAG, TOPIC_DELETED_TAG};
 use ottla_protocol::hash::murmur2;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::{
@@ -15,7 +16,6 @@ use ottla_protocol::wire::{Message as _, Reader, Writer};
 
 use super::{RemoteSegment, SegmentState};
 use crate::log::EpochCache;
-use ottla_extension::tags::{METADATA_OFFSET_TAG, TOPIC_DELETED_TAG};
 
 /// The topic that lists the remote segments of all partitions.
 pub const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";

@@ -6,7 +6,8 @@
 //! - Batches that advance the reader. The first batch contains the offset, or follows it if compaction left a gap. If
 //!   the gap extends to `upper`, the read synthesizes an empty batch like those that compaction leaves. Such a gap
 //!   occurs when a crash loses the last batches of a compacted segment but keeps the empty segment after it.
-//! - [`StorageErrorKind::Corrupt`](ottla_storage_api::log::StorageErrorKind::Corrupt), if the data is missing or corrupt.
+//! - [`StorageErrorKind::Corrupt`](ottla_storage_api::log::StorageErrorKind::Corrupt), if the data is missing or
+//!   corrupt.
 //!
 //! [`Log::locate`] provides this guarantee. It inspects only the first batch header and the headers near the end of the
 //! range. Unless the batches were appended or [verified](crate::verified_ranges) moments ago, [`Log::verify`] then

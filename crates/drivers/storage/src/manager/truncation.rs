@@ -21,8 +21,8 @@ impl LogManager {
     /// then be truncated or overwritten before the slice is sent.
     ///
     /// # Errors
-    /// After [`StorageErrorKind::Full`](ottla_storage_api::log::StorageErrorKind::Full) the log is unchanged. It rejects
-    /// appends until the truncation succeeds or [`LogManager::open`] is called.
+    /// After [`StorageErrorKind::Full`](ottla_storage_api::log::StorageErrorKind::Full) the log is unchanged. It
+    /// rejects appends until the truncation succeeds or [`LogManager::open`] is called.
     pub fn truncate(&self, log: LogId, to: Offset) -> Result<LogState, StorageError> {
         self.truncate_with(log, |log, save_end| log.truncate(to, save_end))
     }
