@@ -1,5 +1,6 @@
 //! Compares the messages that Ottla's codec is tested with against the `kafka-protocol` crate, where it supports the
 //! version. The tests of `ottla-protocol` show that Ottla's codec reproduces the same bytes.
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 #![allow(
     clippy::cast_possible_truncation,
     clippy::wildcard_enum_match_arm,

@@ -4,8 +4,8 @@
 //! `ottla-client`, and a virtual clock in the simulator. So the commands, the mirror and the restore of a topic route
 //! and repeat their requests with the same code, and the simulator runs that code too.
 //!
-//! The body of an `async fn` is compiled again in each crate that awaits it. So a typed call returns a boxed future from
-//! a function without type parameters, which is compiled only here (ADR 0029).
+//! The body of an `async fn` is compiled again in each crate that awaits it. So a typed call returns a boxed future
+//! from a function without type parameters, which is compiled only here (ADR 0029).
 //!
 //! # Modules
 //!

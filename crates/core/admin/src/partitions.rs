@@ -40,6 +40,8 @@ pub enum Election {
     Unclean = 1,
 }
 
+type Reassignments = BTreeMap<TopicPartition, Reassignment>;
+
 impl Admin {
     /// Starts moving each partition to the given replicas, or cancels its reassignment if the replica list is `None`.
     /// The moves continue in the cluster after the call returns.
@@ -106,9 +108,7 @@ impl Admin {
 
     /// Also returns the state of the balancer as JSON, if the active controller runs Ottla. Its fields are not stable.
     #[doc(hidden)]
-    pub fn list_reassignments_and_balancer(
-        &self,
-    ) -> BoxFuture<'_, Result<(BTreeMap<TopicPartition, Reassignment>, Option<BalancerStatus>)>> {
+    pub fn list_reassignments_and_balancer(&self) -> BoxFuture<'_, Result<(Reassignments, Option<BalancerStatus>)>> {
         Box::pin(async move {
             let operation = self.operation("listing reassignments");
             let send = |target| async move {
