@@ -6,6 +6,7 @@
 
 use std::collections::HashMap;
 
+use foldhash::fast::RandomState;
 use ottla_client::{ConsumerRecord, Offset, TopicPartition};
 
 use crate::outcome::abbreviate;
@@ -69,12 +70,12 @@ struct Progress {
 #[derive(Debug)]
 pub(super) struct Ends {
     bounds: Bounds,
-    partitions: HashMap<TopicPartition, Progress>,
+    partitions: HashMap<TopicPartition, Progress, RandomState>,
 }
 
 impl Ends {
     pub(super) fn new(bounds: Bounds) -> Self {
-        Self { bounds, partitions: HashMap::new() }
+        Self { bounds, partitions: HashMap::default() }
     }
 
     pub(super) const fn is_bounded(&self) -> bool {
