@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use futures_util::future::join;
+use futures_util::future::{BoxFuture, join};
 use ottla_client::admin::{OffsetSpec, Probe};
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, PartitionId, Result, TopicPartition};
 
@@ -164,31 +164,34 @@ impl Scan {
     ///
     /// # Errors
     /// Fails if the client may not read the topic. Any other failure ends only its partition.
-    pub async fn step(&mut self) -> Result<Step> {
-        self.matcher.share_thread().await;
+    pub fn step(&mut self) -> BoxFuture<'_, Result<Step>> {
+        // Boxed, so that this crate compiles the loop over the records. The console is optimized for size (ADR 0029).
+        Box::pin(async move {
+            self.matcher.share_thread().await;
 
-        let Some(&(_, index)) = self.queue.peek() else { return Ok(Step::Finished) };
-        let found = self.cursors[index].pop();
-        if found.is_none() {
-            if self.cursors.iter().map(Cursor::matches_bytes).sum::<usize>() > BUFFERED_BYTES_MAX {
-                self.cursors.iter_mut().for_each(Cursor::release);
-            }
-
-            let other_key_bytes =
-                self.cursors.iter().map(Cursor::key_bytes).sum::<usize>() - self.cursors[index].key_bytes();
-            self.cursors[index].max_key_bytes = KEY_BYTES_MAX.saturating_sub(other_key_bytes);
-
-            match Box::pin(self.cursors[index].advance(&self.admin, &mut self.matcher)).await {
-                Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
-                    return Err(error);
+            let Some(&(_, index)) = self.queue.peek() else { return Ok(Step::Finished) };
+            let found = self.cursors[index].pop();
+            if found.is_none() {
+                if self.cursors.iter().map(Cursor::matches_bytes).sum::<usize>() > BUFFERED_BYTES_MAX {
+                    self.cursors.iter_mut().for_each(Cursor::release);
                 }
-                result => self.cursors[index].error = result.err(),
-            }
-        }
 
-        self.queue.pop();
-        self.queue.extend(self.cursors[index].priority().map(|priority| (priority, index)));
-        Ok(found.map_or(Step::Progress, Step::Match))
+                let other_key_bytes =
+                    self.cursors.iter().map(Cursor::key_bytes).sum::<usize>() - self.cursors[index].key_bytes();
+                self.cursors[index].max_key_bytes = KEY_BYTES_MAX.saturating_sub(other_key_bytes);
+
+                match Box::pin(self.cursors[index].advance(&self.admin, &mut self.matcher)).await {
+                    Err(ReadError::Client(error)) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                        return Err(error);
+                    }
+                    result => self.cursors[index].error = result.err(),
+                }
+            }
+
+            self.queue.pop();
+            self.queue.extend(self.cursors[index].priority().map(|priority| (priority, index)));
+            Ok(found.map_or(Step::Progress, Step::Match))
+        })
     }
 
     /// Moves on to the records that have arrived since the offsets were last looked up, and retries failed partitions.
