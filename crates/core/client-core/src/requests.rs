@@ -6,7 +6,8 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_extension::forecast::{Forecast, ForecastRequest};
+use ottla_extension::forecast::Forecast;
+use ottla_extension::forecast_request::ForecastRequest;
 use ottla_extension::tags::{BRIEF_RESPONSE_TAG, FORECASTS_TAG, INSPECTION_TAG, LIST_UNCOMMITTED_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;

@@ -14,6 +14,7 @@ pub mod clients;
 pub mod event;
 mod fields;
 pub mod forecast;
+pub mod forecast_request;
 pub mod hidden;
 pub mod hold;
 pub mod loss;

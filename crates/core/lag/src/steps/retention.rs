@@ -5,7 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
-use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, Position};
+use ottla_extension::forecast::Forecast;
+use ottla_extension::forecast_request::{ForecastRequest, MAX_POSITIONS, Position};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::ResponseBody;
 

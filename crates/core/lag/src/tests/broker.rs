@@ -7,7 +7,8 @@ use core::ops::Range;
 
 use ottla_client_core::{GroupType, MemberDescription};
 use ottla_extension::activity::Fetching;
-use ottla_extension::forecast::{Deletion, Forecast, ForecastRequest, MAX_POSITIONS, TimeLimit, WaitsFor};
+use ottla_extension::forecast::{Deletion, Forecast, TimeLimit, WaitsFor};
+use ottla_extension::forecast_request::{ForecastRequest, MAX_POSITIONS};
 use ottla_extension::problem::NodeProblem;
 use ottla_extension::rebalance::Restarts;
 use ottla_extension::report::{ProblemsRequest, Report as _, SharePartitionsRequest};

@@ -4,7 +4,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_extension::forecast::{Forecast, ForecastRequest, MAX_POSITIONS, WaitsFor};
+use ottla_extension::forecast::{Forecast, WaitsFor};
+use ottla_extension::forecast_request::{ForecastRequest, MAX_POSITIONS};
 use ottla_extension::tags::FORECASTS_TAG;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::UnknownTags;
