@@ -181,7 +181,8 @@ class Ottla(Broker):
     @staticmethod
     def prepare():
         if not os.environ.get("OTTLA_BINARY"):
-            cargo_build(paths.ROOT, "-p", "ottla")
+            # `perf` needs the symbols.
+            cargo_build(paths.ROOT, "-p", "ottla", "--config", 'profile.release.package.ottla.strip="debuginfo"')
 
 
 class Kafka(Broker):

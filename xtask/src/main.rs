@@ -56,7 +56,7 @@ Usage: cargo xtask COMMAND
   dist [archives] [packages] [images] [--target TARGET]... [--profile NAME] [--binary FILE] [--glibc VERSION]
       Build a release in target/dist, with licence notices, an SBOM and checksums. See docs/internals/releasing.md.
       The packages and images are made from the archives in that directory. Without a step, all three run.
-      --target selects the archives, --profile replaces the release profile, and --binary packs an existing binary.
+      --target selects the archives, --profile replaces the profile `dist`, and --binary packs an existing binary.
       --glibc is the oldest glibc on which the binaries must run, instead of 2.17.
 
   codegen [--definitions DIR] [--check]

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::platform::{Platform, System};
 use super::test_cluster::TestCluster;
-use super::{Options, VERSION, pgo, recreate_dir};
+use super::{Options, PROFILE, VERSION, pgo, recreate_dir};
 use crate::process::Run as _;
 use crate::workspace::Workspace;
 use crate::{npm, tools};
@@ -20,7 +20,7 @@ const CODECS: [&str; 4] = ["gzip", "snappy", "lz4", "zstd"];
 
 pub(super) fn build(workspace: &Workspace, platform: Platform, options: &Options<'_>) -> Result<PathBuf> {
     // A profile fits only the target on which it was recorded, and training under emulation would distort it.
-    if options.profile != "release" || platform != Platform::host()? || platform.system != System::Glibc {
+    if options.profile != PROFILE || platform != Platform::host()? || platform.system != System::Glibc {
         return compile(workspace, platform, options, &[]);
     }
     let dir = workspace.target.join("pgo");

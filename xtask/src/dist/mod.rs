@@ -24,6 +24,8 @@ use crate::tools::{self, JAVA, MAVEN, PYTHON};
 use crate::workspace::Workspace;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// The Cargo profile of the binaries.
+const PROFILE: &str = "dist";
 const STEPS: [&str; 3] = ["archives", "packages", "images"];
 const NOTICES: &str = "THIRD-PARTY-NOTICES.txt";
 const SBOM: &str = "ottla.cdx.json";
@@ -92,7 +94,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[&str]) -> Result<()> {
 impl<'a> Options<'a> {
     fn parse(mut args: &[&'a str]) -> Result<Self> {
         let mut options =
-            Self { steps: Vec::new(), platforms: Vec::new(), profile: "release", binary: None, glibc: GLIBC };
+            Self { steps: Vec::new(), platforms: Vec::new(), profile: PROFILE, binary: None, glibc: GLIBC };
         while let [arg, rest @ ..] = args {
             args = rest.get(1..).unwrap_or_default();
             match (*arg, rest.first()) {
