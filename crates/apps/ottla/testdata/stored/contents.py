@@ -26,8 +26,35 @@ class Topic:
 
 
 @dataclass
+class Hold:
+    """A topic whose records have all expired, and the group that has not read them."""
+
+    topic: str
+    group: str
+
+
+@dataclass
+class Loss:
+    """The first offset that a partition has lost."""
+
+    topic: str
+    partition: int
+    offset: int
+
+
+@dataclass
+class Queue:
+    """A share group. It has accepted the records of its topic that are neither pending nor dead letters."""
+
+    group: str
+    topic: str
+    pending: list[Item]
+    dead_letters: list[Item]
+
+
+@dataclass
 class Contents:
-    """What the test expects of a cluster. `tests/node/stored/contents.rs` has the same types."""
+    """What the test expects of a cluster. `tests/node/stored` has the same types."""
 
     topics: dict[str, Topic] = field(default_factory=dict)
     deleted_topics: dict[str, Topic] = field(default_factory=dict)
@@ -37,18 +64,32 @@ class Contents:
     passwords: dict[str, str] = field(default_factory=dict)
     acls: list[Item] = field(default_factory=list)
     quotas: list[Item] = field(default_factory=list)
+    # What the copies of a mirror have before its promotion.
+    readable_copies: dict[str, Topic] = field(default_factory=dict)
+    holds: list[Hold] = field(default_factory=list)
+    losses: list[Loss] = field(default_factory=list)
+    queues: list[Queue] = field(default_factory=list)
 
 
 class Writer:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.contents = Contents()
-        self.producer = Producer(node.client_config() | {"enable.idempotence": True})
+        self.producer = self.new_producer()
         self.sent_records = 0
 
-    def add_topic(self, name: str, partitions: int, configs: dict[str, str], records: int) -> None:
+    def new_producer(self) -> Producer:
+        return Producer(self.node.client_config() | {"enable.idempotence": True})
+
+    def add_topic(
+        self, name: str, partitions: int, configs: dict[str, str], records: int, replicas: list[int] | None = None
+    ) -> None:
+        topic = NewTopic(name, partitions, config=configs)
+        if replicas is not None:
+            topic.replica_assignment = [replicas] * partitions
+
         admin = AdminClient(self.node.client_config())
-        admin.create_topics([NewTopic(name, partitions, config=configs)])[name].result()
+        admin.create_topics([topic])[name].result()
         self.contents.topics[name] = Topic(partitions, configs)
 
         self.produce(name, records)

@@ -1,4 +1,4 @@
-"""Runs a node of the version that writes a fixture."""
+"""Runs a node, or a cluster in one process, of the version that writes a fixture."""
 
 import json
 import os
@@ -34,7 +34,7 @@ class Ottla:
     def spawn(self, *args: str) -> Iterator[subprocess.Popen[bytes]]:
         """Runs a command in the background, and ends it with SIGKILL."""
         command = [str(self.binary), *args]
-        with subprocess.Popen(command, cwd=self.directory, env=self.environment(), stdin=subprocess.DEVNULL) as process:
+        with subprocess.Popen(command, cwd=self.directory, env=self.environment(), stdin=subprocess.PIPE) as process:
             try:
                 yield process
             finally:
@@ -48,11 +48,11 @@ class Ottla:
         if b"--registry-port" in subprocess.check_output([self.binary, "start", "--help"]):
             args.append("--registry-port=0")
 
-        with self.spawn(*args, "--ready-file", str(ready_file), *flags):
+        with self.spawn(*args, "--ready-file", str(ready_file), *flags) as process:
             wait_until("the node is ready", ready_file.exists)
             addresses = json.loads(ready_file.read_text())
             ready_file.unlink()
-            yield Node(self, self.directory / data, addresses["kafka"], addresses.get("registry"))
+            yield Node(self, process, self.directory / data, addresses["kafka"], addresses.get("registry"))
 
     def environment(self) -> dict[str, str]:
         # --secure saves a profile, which must neither replace the user's nor become a part of the fixture.
@@ -62,6 +62,7 @@ class Ottla:
 @dataclass(frozen=True)
 class Node:
     ottla: Ottla
+    process: subprocess.Popen[bytes]
     data: Path
     kafka_address: str
     registry_address: str | None
@@ -88,3 +89,9 @@ class Node:
         command = [str(self.ottla.binary), *line.split(), *self.connection_flags(), "-o", "json"]
         output = subprocess.check_output(command, input=stdin, text=True, env=self.ottla.environment())
         return json.loads(output)["items"]
+
+    def control(self, command: str) -> None:
+        """Sends `kill ID` or `start ID` to a process with --nodes, which executes such commands in order."""
+        assert self.process.stdin is not None
+        self.process.stdin.write(f"{command}\n".encode())
+        self.process.stdin.flush()

@@ -1,17 +1,21 @@
 """Writes the fixtures of one version of Ottla. See README.md."""
 
 import argparse
+import copy
 import dataclasses
 import datetime
 import json
 import tarfile
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
+from cluster import add_hold, add_loss, add_queue, is_in_sync
 from contents import SMALL_SEGMENTS, Contents, Writer
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from node import PROPERTIES_FILE, Ottla, wait_until
+from node import PROPERTIES_FILE, Node, Ottla, wait_until
 
 CENTURY_MS = 100 * 365 * 24 * 60 * 60 * 1000
 PROPERTIES = f"""\
@@ -22,6 +26,7 @@ ottla.backup.retention.ms={CENTURY_MS}
 
 offsets.topic.num.partitions=1
 transaction.state.log.num.partitions=1
+share.coordinator.state.topic.num.partitions=1
 rlmm.config.remote.log.metadata.topic.num.partitions=1
 log.cleaner.backoff.ms=100
 log.retention.check.interval.ms=100
@@ -30,7 +35,7 @@ remote.log.manager.task.interval.ms=100
 """
 FIRST_SEGMENT = "00000000000000000000.log"
 # These have the writer's paths, ports and host names. Every start writes them again.
-MACHINE_FILES = ["node.pem", "client.properties", "librdkafka.conf"]
+MACHINE_FILES = ["node.pem", "client.properties", "librdkafka.conf", "node.properties"]
 
 
 def write_plain(ottla: Ottla) -> Contents:
@@ -46,10 +51,7 @@ def write_plain(ottla: Ottla) -> Contents:
 
 def write_secure(ottla: Ottla) -> Contents:
     """A node with --secure after a kill."""
-    with ottla.start("data", "--secure") as node:
-        extend_authority(node.security_dir / "cluster.secrets")
-
-    with ottla.start("data", "--secure") as node:
+    with start_secure(ottla) as node:
         writer = Writer(node)
         add_all_features(writer)
         writer.add_acls("alice", "orders")
@@ -57,8 +59,24 @@ def write_secure(ottla: Ottla) -> Contents:
         add_journaled_topic(writer)
 
     check_journal(node.data, writer.contents)
-    for name in MACHINE_FILES:
-        (node.security_dir / name).unlink()
+    return writer.contents
+
+
+def write_cluster(ottla: Ottla) -> Contents:
+    """Three nodes with --secure after a kill, with a loss, a hold and a share group."""
+    # With --nodes, the voters get their addresses at each start, so the test can choose other ports.
+    with start_secure(ottla, "--nodes=3") as node:
+        writer = Writer(node)
+        writer.add_topic("orders", 3, SMALL_SEGMENTS, records=30)
+        writer.commit_offsets("billing", "orders")
+        writer.add_user("alice")
+        writer.add_acls("alice", "orders")
+
+        add_loss(writer, "clicks", group="analytics")
+        add_hold(writer, "invoices", group="audit")
+        add_queue(writer, "jobs", group="workers")
+        wait_until("all replicas are in sync", lambda: is_in_sync(node))
+
     return writer.contents
 
 
@@ -101,6 +119,7 @@ def write_mirror(ottla: Ottla) -> Contents:
         writer = Writer(source)
         writer.add_topic("orders", 3, SMALL_SEGMENTS, records=60)
         writer.add_topic("excluded", 1, {}, records=1)
+        del writer.contents.topics["excluded"]
         writer.add_transactions("payments", group="processor")
         writer.commit_offsets("billing", "orders")
         writer.commit_offsets("reports", "orders")
@@ -110,6 +129,10 @@ def write_mirror(ottla: Ottla) -> Contents:
             mirrors = destination.run("mirror status")
             return any(mirror["lag"] == 0 and mirror["groups"] == 3 for mirror in mirrors)
 
+        def is_readable() -> bool:
+            names = {topic["name"] for topic in destination.run("topic list")}
+            return names.issuperset(writer.contents.topics)
+
         def has_moved() -> bool:
             return any(group["home"] == "destination" for group in destination.run("mirror status shop")[0]["homes"])
 
@@ -117,16 +140,29 @@ def write_mirror(ottla: Ottla) -> Contents:
         flags += ["--exclude-topic=excluded", "--readable"]
         with ottla.spawn("mirror", "run", "shop", *flags, *destination.connection_flags()):
             wait_until("the mirror has caught up", has_caught_up)
-            wait_until("the copies are readable", lambda: "orders" in str(destination.run("topic list")))
+            wait_until("the copies are readable", is_readable)
             destination.run(f"mirror move shop reports --source {source.kafka_address}")
             wait_until("the mirror has noticed the move", has_moved)
 
+        writer.contents.readable_copies = copy.deepcopy(writer.contents.topics)
         writer.produce("orders", 30)
         writer.commit_offsets("billing", "orders")
         writer.add_schema("orders-value", ["a", "b"])
 
-    del writer.contents.topics["excluded"]
     return writer.contents
+
+
+@contextmanager
+def start_secure(ottla: Ottla, *flags: str) -> Iterator[Node]:
+    """Runs with --secure, and leaves credentials that are valid at any time and on any machine."""
+    with ottla.start("data", "--secure", *flags) as node:
+        extend_authority(node.security_dir / "cluster.secrets")
+
+    with ottla.start("data", "--secure", *flags) as node:
+        yield node
+
+    for name in MACHINE_FILES:
+        (node.security_dir / name).unlink()
 
 
 def add_topics(writer: Writer) -> None:
@@ -189,7 +225,13 @@ def pack(directory: Path, archive: Path) -> None:
             tar.add(path, path.name, filter=without_owner)
 
 
-KINDS = {"plain": write_plain, "secure": write_secure, "backup": write_backup, "mirror": write_mirror}
+KINDS = {
+    "plain": write_plain,
+    "secure": write_secure,
+    "cluster": write_cluster,
+    "backup": write_backup,
+    "mirror": write_mirror,
+}
 
 
 def main() -> None:
