@@ -113,6 +113,11 @@ class DrillCluster(nodes.Cluster):
         """Runs a command that must succeed, and returns its output."""
         return run(*self.command(*args), env=self.environment, stdin=subprocess.DEVNULL, timeout=120)
 
+    def health(self):
+        """Returns the output of the health check, even if it fails."""
+        command = self.command("cluster", "health", "--output", "json")
+        return subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, timeout=120).stdout
+
     def describe(self, noun, name):
         """Returns the description of a topic or a group."""
         return json.loads(self.ottla(noun, "describe", name, "--output", "json", "--quiet"))["items"][0]

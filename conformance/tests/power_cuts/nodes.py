@@ -2,7 +2,6 @@
 
 import os
 import signal
-import subprocess
 
 from harness.disks import FileSystem, LoopDisk
 from harness.remedies.nodes import DrillCluster
@@ -54,8 +53,3 @@ class PoweredCluster(DrillCluster):
     def write_back_all(self):
         for node in self.nodes:
             node.disk.write_back_all()
-
-    def health(self):
-        """Returns the output of the health check, even if it fails."""
-        command = self.command("cluster", "health", "--output", "json")
-        return subprocess.run(command, env=self.environment, stdout=subprocess.PIPE, timeout=120).stdout

@@ -31,6 +31,32 @@ def restore(cluster, topic, *flags):
 
 
 @pytest.mark.soak
+@pytest.mark.provokes("no_backup")
+def test_store_ends_the_lack_of_a_backup(drill, store):
+    cluster = drill.start(1)
+    orders = Sample(drill, "orders")
+
+    connect = (f"Restart each node with {URL}", lambda: cluster.restart(cluster.nodes[0], {URL: store.path}))
+    drill.follow(drill.expect("no_backup"), connect, ALTERNATIVE)
+    drill.expect_cleared()
+
+    cluster.ottla("topic", "delete", "orders", "--yes")
+    back_up(cluster)
+    restore(cluster, "orders")
+    orders.verify()
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("actions", [(RUN, ALTERNATIVE), (ALTERNATIVE, RUN)], ids=["on", "off"])
+@pytest.mark.provokes("no_backup")
+def test_store_is_only_for_tiering(drill, store, actions):
+    drill.start(1, {URL: store.path, "remote.log.storage.system.enable": "true"})
+
+    drill.follow(drill.expect("no_backup", advising="that tiering uses"), *actions)
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
 @pytest.mark.provokes("remote_storage_failing", "tiering_failing", "backup_overdue", "incomplete_deleted_topics")
 def test_failing_store_is_one_problem(drill, store):
     cluster = drill.start(1, store.settings(backup_interval_ms=3000))

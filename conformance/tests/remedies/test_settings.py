@@ -22,13 +22,14 @@ def test_delivery_guarantees(drill):
     cluster = drill.start(1, {"transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1})
     writers = {}
     for kind, acks in (("acks_0", "0"), ("acks_1", "1"), ("not_idempotent", "all")):
-        cluster.ottla("topic", "create", kind)
+        cluster.ottla("topic", "create", kind, "--set", f"ottla.flush.before.ack={str(acks != '1').lower()}")
         writers[kind] = Writing(drill, CLIENT, kind, {"enable.idempotence": False, "acks": acks}).start()
 
     cluster.ottla("topic", "create", "payments")
     Writing(drill, "bank", "payments", {"transactional.id": "bank"}).start()
     reader = Reading(drill, CLIENT, "payments", {"isolation.level": "read_uncommitted"}).start()
 
+    drill.expect("acks_0", saying=CLIENT)
     for kind in ("acks_0", "acks_1"):
         drill.follow(drill.expect(kind, client=CLIENT), setting(writers[kind]))
     problem = drill.expect("not_idempotent", client=CLIENT)

@@ -100,7 +100,7 @@ testAlone(
       await expect(problemOf(page, "Broker 3 is down.")).toContainText("would stop the writes to orders");
       cluster.writeLine("kill 2");
       await expect(page.getByRole("region", { name: "Impact" })).toHaveText(
-        /^Applications cannot read or write .*orders.*, and cannot write to .*orders.* with acks=all\./,
+        /^Applications cannot read or write .*orders.*, and cannot write to .*orders.*\./,
       );
       await expect(page.getByRole("main")).not.toContainText("would");
       await expect(rowOf(page, /orders.*Offline/, "Affected partitions").first()).toBeVisible();

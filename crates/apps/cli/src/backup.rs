@@ -223,7 +223,7 @@ async fn read(admin: &Admin) -> Result<BackupStatus> {
 fn backups_are_off() -> Error {
     Error::new(Exit::CheckFailed, "backups are off")
         .hint("set ottla.remote.storage.url on all nodes")
-        .hint("then run `ottla config set --cluster ottla.backup.interval.ms=5m`")
+        .hint("if they stay off, run `ottla config set --cluster ottla.backup.interval.ms=5m`")
         .hint("a cluster that was restored as a drill makes no backups")
 }
 

@@ -32,6 +32,8 @@ pub struct Clients {
     pub consumer: ConsumerBuilder,
     /// `bootstrap.servers`.
     pub bootstrap: String,
+    /// The line of a plan that names the cluster's address and profile.
+    pub description: String,
     /// The URLs of the schema registry, if configured.
     pub registry: Option<String>,
     /// All properties, including those of the schema registry.
@@ -72,6 +74,7 @@ impl ClientArgs {
             producer: Builder::new("").set_all(properties(ClientKind::Producer)).connector(connector.clone()),
             consumer: Builder::new("").set_all(properties(ClientKind::Consumer)).connector(connector),
             bootstrap: connection.bootstrap().to_owned(),
+            description: self.connection.describe(&connection),
             registry: connection.registry().map(str::to_owned),
             properties: connection.effective(),
             flags: self.connection.flags(&connection),

@@ -8,7 +8,7 @@ use ottla_operations::plan::{Approved, ChangePlan};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
-use crate::terminal::{Format, printable};
+use crate::terminal::{Format, printable, write_diagnostic};
 
 /// The flag of a command that changes the cluster but destroys nothing.
 #[derive(Debug, Clone, Copy, Args)]
@@ -31,6 +31,7 @@ impl DryRun {
     /// Returns whether the command must stop because this is a dry run. If so, prints a note that nothing was changed.
     pub(crate) fn stops(self, cx: &Context) -> bool {
         if self.dry_run {
+            cx.describe_cluster().into_iter().for_each(|cluster| cx.note(cluster));
             cx.missing_brokers().into_iter().for_each(|missing| cx.warn(missing));
             cx.note("Dry run: nothing was changed.");
         }
@@ -93,7 +94,7 @@ impl Confirm {
         Approved::after_review(plan, &mut current).await.map(Some)
     }
 
-    /// Asks `question` on the terminal, unless `--yes` was given. Returns `false` in a dry run.
+    /// Names the cluster, and asks `question` on the terminal, unless `--yes` was given. Returns `false` in a dry run.
     ///
     /// # Errors
     /// [`Exit::Unsafe`] if the user declines, or if there is no terminal to ask on.
@@ -103,6 +104,13 @@ impl Confirm {
         }
 
         cx.end_wait();
+        match cx.describe_cluster() {
+            Some(cluster) if self.yes => cx.note(cluster),
+            // Even with `--quiet`, because it is a part of the question.
+            Some(cluster) => write_diagnostic(&printable(&cluster)),
+            None => {}
+        }
+
         if !self.yes {
             prompt(question.as_ref())?;
         }

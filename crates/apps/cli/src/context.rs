@@ -303,6 +303,12 @@ impl Context {
         }
     }
 
+    /// Names the cluster that a plan is for, unless the command works without one.
+    pub(crate) fn describe_cluster(&self) -> Option<String> {
+        let connection = self.connection.get()?.as_ref().ok()?;
+        Some(self.args.connection.describe(connection))
+    }
+
     /// Returns the flags that make a suggested command act on the same cluster.
     pub(crate) fn cluster_flags(&self) -> Result<String> {
         Ok(self.args.connection.flags(self.connection()?))

@@ -67,7 +67,8 @@ fn try_run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
         Err(code) => return Ok(code),
     };
 
-    let ottla_cli::Clients { admin, producer, consumer, bootstrap, registry, properties, flags, restore_flags } = found;
+    let ottla_cli::Clients { admin, producer, consumer, bootstrap, registry, properties, flags, restore_flags, .. } =
+        found;
     let clients = Clients { admin, producer, consumer, bootstrap, flags, restore_flags };
     let principal = runtime.block_on(principal(&clients)).context("cannot find out as whom the brokers see you")?;
     let remote = Remote { clients, principal, registry, properties };

@@ -110,8 +110,9 @@ impl Risk {
     const fn warning(self) -> &'static str {
         match self {
             Self::NoAuthentication => {
-                "INSECURE: these ports are reachable from other machines and have no authentication; anyone who can \
-                 connect is let in. Start with --secure, or see `ottla docs operate/security`"
+                "INSECURE: these ports are reachable from other machines and have no authentication; anyone with a \
+                 private address, or one in ottla.trusted.networks, is let in. Start with --secure, or see \
+                 `ottla docs operate/security`"
             }
             Self::NoAuthorizer => {
                 "INSECURE: there is no authorizer, so every user who can log in to these ports has full access. Set \

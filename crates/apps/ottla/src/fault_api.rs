@@ -3,6 +3,7 @@
 //! It has a port of its own, because it must outlive the nodes that it stops.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,14 +14,16 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::serve::Listener;
 use axum::{Json, Router};
+use ottla_access::TrustedNetworks;
 use ottla_cli::{Action, ClientAction, Condition, Fetches, NodeAction, TemporaryMembers};
 use ottla_protocol::ids::TopicId;
 use ottla_server::faults::{ActiveRule, Faults, Rule};
 use ottla_server::http::BrowserGuard;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::test_mode::OwnAddresses;
@@ -74,9 +77,33 @@ pub(crate) async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).await.with_context(failed)
 }
 
+/// Closes the connections from other addresses than the trusted ones.
+struct TrustedListener {
+    listener: TcpListener,
+    trusted: TrustedNetworks,
+}
+
+impl Listener for TrustedListener {
+    type Io = TcpStream;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (TcpStream, SocketAddr) {
+        loop {
+            let (stream, peer) = Listener::accept(&mut self.listener).await;
+            if stream.local_addr().is_ok_and(|local| self.trusted.admits(peer.ip(), local.ip())) {
+                return (stream, peer);
+            }
+        }
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.listener.local_addr()
+    }
+}
+
 impl FaultApi {
-    /// Serves the API in the background.
-    pub(crate) fn serve(self, listener: TcpListener, hosts: BrowserGuard) {
+    /// Serves the API in the background. It has no authentication.
+    pub(crate) fn serve(self, listener: TcpListener, hosts: BrowserGuard, trusted: TrustedNetworks) {
         let router = Router::new()
             .route("/rules", get(list_rules).post(add_rule).delete(remove_rules))
             .route("/rules/{id}", get(get_rule).delete(remove_rule))
@@ -87,7 +114,7 @@ impl FaultApi {
             .fallback(async || Failure(StatusCode::NOT_FOUND, ROUTES.to_owned()))
             .method_not_allowed_fallback(async || Failure(StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned()))
             .with_state(Arc::new(self));
-        tokio::spawn(axum::serve(listener, hosts.protect(router)).into_future());
+        tokio::spawn(axum::serve(TrustedListener { listener, trusted }, hosts.protect(router)).into_future());
     }
 
     fn check_node(&self, id: Option<i32>) -> Result<(), Failure> {

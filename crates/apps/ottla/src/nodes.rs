@@ -174,7 +174,7 @@ async fn start_test<'a>(
         members: contents.members.clone(),
         calls,
     };
-    api.serve(listener, BrowserGuard::new(config, &[address]));
+    api.serve(listener, BrowserGuard::new(config, &[address]), config.security.trusted_networks.clone());
     Ok(contents)
 }
 

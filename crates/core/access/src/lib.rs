@@ -9,6 +9,7 @@
 //!
 //! - `principal` identifies a user, and `owner` who is accountable for a resource.
 //! - `acl` has the ACLs, their index and the authorizer.
+//! - `networks` says which addresses need no authentication.
 //! - `scram` has the credentials.
 //! - `quota` has the precedence of quotas, and the token buckets.
 #![no_std]
@@ -67,12 +68,14 @@ macro_rules! coded_enum {
 }
 
 pub mod acl;
+mod networks;
 mod owner;
 mod principal;
 pub mod quota;
 pub mod scram;
 mod security_protocol;
 
+pub use networks::TrustedNetworks;
 pub use owner::Owner;
 pub use principal::Principal;
 pub use security_protocol::SecurityProtocol;

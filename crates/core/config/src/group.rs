@@ -33,10 +33,9 @@ keys! {
         "1000", AtLeast(0), (Portable, Nothing), &[same(broker::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS)],
         "Minimum time between two assignment computations for this share group.";
     SHARE_AUTO_OFFSET_RESET: String = "share.auto.offset.reset",
-        "latest", OffsetReset, (Portable, Nothing), &[],
+        "earliest", OffsetReset, (Portable, Nothing), &[],
         "Where this share group starts in a partition that it has not consumed before: earliest, latest, or \
-         by_duration:<ISO 8601 duration>. Unless this is set, it starts at the earliest record of a topic that names \
-         it in ottla.retention.hold.groups.";
+         by_duration:<ISO 8601 duration>.";
     SHARE_DELIVERY_COUNT_LIMIT: Int = "share.delivery.count.limit",
         "5", AtLeast(2), (Portable, cost::DELIVERY_LIMIT), &[same(broker::GROUP_SHARE_DELIVERY_COUNT_LIMIT)],
         "Maximum number of times that this share group delivers a record.";
@@ -44,7 +43,7 @@ keys! {
         "5000", AtLeast(1), (Portable, Nothing), &[same(broker::GROUP_SHARE_HEARTBEAT_INTERVAL_MS)],
         "Heartbeat interval for the members of this share group.";
     SHARE_ISOLATION_LEVEL: String = "share.isolation.level",
-        "read_uncommitted", OneOf(&["read_uncommitted", "read_committed"]), (Portable, Nothing), &[],
+        "read_committed", OneOf(&["read_uncommitted", "read_committed"]), (Portable, Nothing), &[],
         "Whether this share group receives records of open and aborted transactions (read_uncommitted) or not \
          (read_committed).";
     SHARE_PARTITION_MAX_RECORD_LOCKS: Int = "share.partition.max.record.locks",

@@ -7,6 +7,7 @@
 //!
 //! - `broker`, `topic`, `group` and `client_metrics` are the tables. Each dynamic config has an `owner` and a `cost`
 //!   (ADR 0036).
+//! - `defaults` lists the defaults that differ from those of Apache Kafka.
 //! - `balancer` names the configs that hold the state of self-healing.
 //! - `replication` defines the effective `min.insync.replicas`, under-replicated and under min ISR.
 #![warn(missing_docs)]
@@ -17,6 +18,7 @@ pub mod balancer;
 pub mod broker;
 pub mod client_metrics;
 pub mod cost;
+pub mod defaults;
 pub mod group;
 mod inherited;
 mod key;
@@ -29,6 +31,7 @@ mod typed;
 
 pub use client_metrics::CLIENT_METRICS;
 pub use cost::{Cost, Risk, Trigger};
+pub use defaults::Defaults;
 pub use group::GROUP;
 pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 pub use owner::Owner;

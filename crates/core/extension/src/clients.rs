@@ -26,8 +26,8 @@ pub struct Query {
     pub topic: Option<String>,
     /// Only the clients with this `client.id`.
     pub client_id: Option<String>,
-    /// Only the clients that have had an error, a missing subscription or records past their retention within this
-    /// time. A broker leaves out the others, even if they match on another broker.
+    /// Only the clients that have had an error, a missing subscription, records past their retention or `acks=0` within
+    /// this time. A broker leaves out the others, even if they match on another broker.
     pub troubled_within_ms: Option<i64>,
 }
 
@@ -113,6 +113,9 @@ pub struct ProducedTopic {
     pub last_used_ms: i64,
     /// The recent values of `acks`: `0`, `1` or `all`.
     pub acks: BTreeSet<String>,
+    /// Whether `acks=1` was among them, and waits only for the leader, because the topic's flushes are off.
+    #[serde(default)]
+    pub has_leader_only_acks: bool,
     /// The codecs of the recent batches.
     pub compression: BTreeSet<String>,
     /// Whether all recent batches had a producer id.
@@ -226,6 +229,18 @@ impl Report {
     }
 }
 
+impl ProducedTopic {
+    /// Returns whether a recent write had `acks=0`.
+    #[must_use]
+    pub fn is_unacknowledged(&self) -> bool {
+        self.acks.contains("0")
+    }
+
+    fn may_lose_records(&self) -> bool {
+        self.is_past_retention || self.is_unacknowledged()
+    }
+}
+
 impl Client {
     /// Returns the rate of its writes to all topics.
     #[must_use]
@@ -242,7 +257,7 @@ impl Client {
     fn is_troubled_since(&self, since_ms: i64) -> bool {
         self.errors.iter().any(|error| error.last_seen_ms >= since_ms)
             || self.missing_subscriptions.iter().any(|missing| missing.last_seen_ms >= since_ms)
-            || self.produces.iter().any(|writes| writes.is_past_retention && writes.last_used_ms >= since_ms)
+            || self.produces.iter().any(|writes| writes.may_lose_records() && writes.last_used_ms >= since_ms)
     }
 
     fn uses(&self, topic: &str) -> bool {

@@ -26,6 +26,13 @@ pub enum NodeProblem {
     MetadataDamaged,
     /// The broker serves only super users, because `ottla.access.hold` is set.
     AccessOnHold,
+    /// Other machines can reach listeners that have no authentication.
+    Open {
+        /// The names of those listeners.
+        listeners: Vec<Arc<str>>,
+        /// Whether they serve every address, and not only trusted networks.
+        serves_everyone: bool,
+    },
     /// A disk, a link or a follower is alive, but holds writes back (ADR 0032).
     Stall(Stall),
     /// The log directory with this path rejects writes for lack of space.
@@ -78,6 +85,11 @@ pub enum NodeProblem {
     RemoteStorageReadOnly,
     /// The replica's segments cannot be uploaded, read or deleted, or some of its records are in neither tier.
     Tiering(ReplicaProblem),
+    /// The broker has records, but nobody has turned backups on or off.
+    NoBackup {
+        /// Whether the broker has an object store.
+        has_store: bool,
+    },
     /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
     /// another way.
     BackupOverdue(BackupProblem),
@@ -328,12 +340,14 @@ impl NodeProblem {
             | Self::VoterRecovering
             | Self::MetadataDamaged
             | Self::AccessOnHold
+            | Self::Open { .. }
             | Self::Stall(_)
             | Self::LogDirFull(_)
             | Self::LowSpace(_)
             | Self::StrayLogs { .. }
             | Self::RemoteStorageFailing(_)
             | Self::RemoteStorageReadOnly
+            | Self::NoBackup { .. }
             | Self::BackupOverdue(_)
             | Self::DeletedTopicIncomplete(_)
             | Self::ConnectionsNearLimit { .. }

@@ -6,7 +6,7 @@
 use std::marker::PhantomData;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::messages;
 use ottla_protocol::wire::UnknownTags;
 
@@ -195,6 +195,8 @@ tags! {
     FIRST_EPOCH_TAG: LeaderEpoch = 20_400 in create_topics_request::CreatableTopic;
     /// From a topic restore that undoes a deletion: the id of the deleted topic, as a `uuid` (ADR 0037).
     DELETED_TOPIC_ID_TAG: TopicId = 20_520 in create_topics_request::CreatableTopic;
+    /// Empty. A broker creates the topic because a client has named it (ADR 0052).
+    AUTO_CREATED_TAG: () = 20_300 in create_topics_request::CreatableTopic, TopicRecord;
     /// From a topic restore or a mirror: the end offset of the previous batch, or 0, as an `int64` (ADR 0028).
     PREVIOUS_END_TAG: Offset = 20_400 in produce_request::PartitionProduceData;
     /// From a mirror that writes its state: the JSON of a `MirrorReport` (ADR 0042).
@@ -211,6 +213,14 @@ tags! {
     /// Empty. In `__consumer_offsets`: a client has committed the offset in a mirror's readable copy, so the mirror no
     /// longer overwrites the group's offsets (ADR 0042).
     OWN_COMMIT_TAG: () = 20_302 in OffsetCommitValue;
+    /// In `__consumer_offsets`: the number of partitions that the topic had when the group began to consume it, as a
+    /// `uint32`. It is left out if the topic was created with that number (ADR 0052).
+    KNOWN_PARTITIONS_TAG: u32 = 20_303 in OffsetCommitValue;
+    /// Empty. In the metadata log: the partition was added to an existing topic (ADR 0052).
+    ADDED_PARTITION_TAG: () = 20_302 in PartitionRecord;
+    /// In the metadata log: the time of a topic's deletion (`int64`), and then its name in UTF-8, which is not created
+    /// automatically for an hour. A snapshot has one NoOpRecord for each such name (ADR 0052).
+    DELETED_NAME_TAG: (Timestamp, String) = 20_300 in RemoveTopicRecord, NoOpRecord;
     /// In the metadata log: the JSON of the partition's losses, as `reported` and `pending` (ADR 0044).
     LOSSES_TAG: History = 20_300 in PartitionRecord, PartitionChangeRecord;
     /// Empty. In the metadata log: someone has chosen the partition's replication factor, so it does not gain replicas

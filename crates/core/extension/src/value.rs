@@ -1,7 +1,7 @@
 //! The encodings of the values in Ottla's [tagged fields](super::tags).
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, TopicId};
 
 use super::balancer::BalancerStatus;
 use super::loss::{History, Loss};
@@ -80,6 +80,18 @@ impl Value for String {
 
     fn decode(data: &[u8]) -> Option<Self> {
         Some(Self::from_utf8_lossy(data).into_owned())
+    }
+}
+
+impl Value for (Timestamp, String) {
+    fn encode(&self) -> Bytes {
+        let (time, text) = self;
+        [&time.get().to_be_bytes(), text.as_bytes()].concat().into()
+    }
+
+    fn decode(data: &[u8]) -> Option<Self> {
+        let (time, text) = data.split_first_chunk()?;
+        Some((Timestamp::new(i64::from_be_bytes(*time)), String::decode(text)?))
     }
 }
 

@@ -50,8 +50,9 @@ impl Health {
     /// Combines the results of the [rules](crate::rules). `warnings` name the facts that could not be read.
     #[must_use]
     pub fn new(mut problems: Vec<Problem>, warnings: Vec<String>) -> Self {
-        // The risky settings of applications would bury the rest, and each application's own display has them.
-        problems.retain(|problem| problem.area.is_cluster() || problem.severity > Severity::Notice);
+        // The risky settings of applications would bury the rest, and each application's own display has them. Only
+        // `acks=0` loses records that nothing else would report.
+        problems.retain(|it| it.area.is_cluster() || it.severity > Severity::Notice || it.kind == Kind::Acks0);
 
         if problems.iter().any(|problem| problem.kind == Kind::AccessOnHold) {
             attribute_to_hold(&mut problems);

@@ -23,7 +23,7 @@ pub(crate) enum Impact {
     Access,
     /// Reading and writing these partitions.
     ReadsAndWrites(Vec<TopicPartition>),
-    /// Writing to these partitions with `acks=all`.
+    /// Committing writes to these partitions.
     AcknowledgedWrites(Vec<TopicPartition>),
     /// Changing the metadata.
     AdminChanges,
@@ -66,10 +66,10 @@ pub(crate) fn describe<'a>(impacts: impl Iterator<Item = &'a Impact>) -> Vec<Str
 fn describe_records(unusable: &BTreeSet<&TopicPartition>, unwritable: &BTreeSet<&TopicPartition>) -> Option<String> {
     Some(match (name_for_applications(unusable), name_for_applications(unwritable)) {
         (Some(unusable), Some(unwritable)) => {
-            format!("Applications cannot read or write {unusable}, and cannot write to {unwritable} with acks=all.")
+            format!("Applications cannot read or write {unusable}, and cannot write to {unwritable}.")
         }
         (Some(unusable), None) => format!("Applications cannot read or write {unusable}."),
-        (None, Some(unwritable)) => format!("Applications cannot write to {unwritable} with acks=all."),
+        (None, Some(unwritable)) => format!("Applications cannot write to {unwritable}."),
         (None, None) => return None,
     })
 }

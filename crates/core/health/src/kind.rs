@@ -86,6 +86,7 @@ kinds! {
     "too_few_voters": Nodes, quorum::TooFewVoters;
     "unknown_problems": Nodes, nodes::UnknownProblems;
     "access_on_hold": Nodes, access::AccessOnHold;
+    "open_listeners": Nodes, access::OpenListeners;
     "memory_budgets": Nodes, limits::MemoryBudgets;
     "connection_limits": Nodes, limits::ConnectionLimits;
     "expiring_certificates": Nodes, limits::ExpiringCertificates;
@@ -117,6 +118,7 @@ kinds! {
     "remote_storage_failing": Backup, backup::RemoteStorageFailing;
     "remote_storage_read_only": Backup, backup::RemoteStorageReadOnly;
     "tiering_failing": Backup, backup::TieringFailing;
+    "no_backup": Backup, backup::NoBackup;
     "backup_overdue": Backup, backup::BackupOverdue;
     "incomplete_deleted_topics": Backup, backup::IncompleteDeletedTopics;
     "unfinished_restores": Backup, backup::UnfinishedRestores;

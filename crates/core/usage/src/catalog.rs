@@ -18,9 +18,12 @@ pub trait Catalog {
 
     /// Returns `retention.ms`, unless the producers' timestamps never cause a deletion in this topic.
     fn retention_ms(&self, topic: &str) -> Option<i64>;
+
+    /// Returns whether a topic exists, and acknowledges `acks=1` without waiting for the commit.
+    fn has_leader_only_acks(&self, topic: &str) -> bool;
 }
 
-/// Marks the errors for topics that still do not exist, and the writes that were already past their retention.
+/// Marks the errors for topics that still do not exist, and the writes that their topics' configs put at risk.
 pub(crate) fn compare_with_topics(client: &mut Client, catalog: &dyn Catalog) {
     for error in &mut client.errors {
         if let Some(topic) = &error.topic
@@ -31,6 +34,8 @@ pub(crate) fn compare_with_topics(client: &mut Client, catalog: &dyn Catalog) {
     }
 
     for writes in &mut client.produces {
+        writes.has_leader_only_acks = writes.acks.contains("1") && catalog.has_leader_only_acks(&writes.topic);
+
         let Some(timestamp_ms) = writes.oldest_timestamp_ms else { continue };
         let age_ms = writes.last_used_ms.saturating_sub(timestamp_ms);
         writes.is_past_retention = age_ms >= MIN_EXPIRED_AGE_MS

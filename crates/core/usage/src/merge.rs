@@ -69,6 +69,7 @@ fn add_error(newest: &mut ClientError, older: ClientError) {
 fn add_writes(newest: &mut ProducedTopic, older: ProducedTopic) {
     if older.last_used_ms >= newest.last_used_ms - SETTINGS_WINDOW_MS {
         newest.acks.extend(older.acks);
+        newest.has_leader_only_acks |= older.has_leader_only_acks;
         newest.compression.extend(older.compression);
         newest.is_idempotent &= older.is_idempotent;
         newest.is_transactional |= older.is_transactional;

@@ -37,6 +37,10 @@ impl Catalog for Topics {
     fn retention_ms(&self, _topic: &str) -> Option<i64> {
         self.retention_ms
     }
+
+    fn has_leader_only_acks(&self, _topic: &str) -> bool {
+        false
+    }
 }
 
 struct Broker {

@@ -99,6 +99,7 @@ impl TopicActivity {
             batches: self.batches,
             last_used_ms: epoch_ms + written_ms,
             acks: recent(&ACKS.map(|(_, name)| name.to_owned()), &self.acks_ms),
+            has_leader_only_acks: false,
             compression: recent(&CODECS.map(|codec| codec.to_string()), &self.codecs_ms),
             is_idempotent: !is_recent(self.not_idempotent_ms),
             is_transactional: is_recent(self.transactional_ms),

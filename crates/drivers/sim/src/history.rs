@@ -309,6 +309,8 @@ pub struct History {
     pub dead_letters: Vec<DeadLetter>,
     /// What retention has deleted from the topics in which it waits for groups, in the order of time.
     pub held_expirations: Vec<HeldExpiration>,
+    /// The partitions that were added to a topic, each with the time of the first request for it, in µs.
+    pub added_partitions: Vec<(LogId, u64)>,
     /// What may excuse an operation, and how often it has. See [`Self::exempts`].
     pub excuses: Excuses,
 }
@@ -352,8 +354,8 @@ pub struct FinalLog {
 }
 
 impl History {
-    /// Marks all acks=1 sends as having an unknown outcome. They wait neither for followers nor for a flush, so a
-    /// new leader or a power loss may take their records, and their offsets are then reused.
+    /// Marks all acks=1 sends as having an unknown outcome. With flushes off, they wait only for the leader's write,
+    /// so a new leader or a power loss may take their records, and their offsets are then reused.
     pub fn discard_leader_only_acks(&mut self) {
         for op in &mut self.operations {
             if let OpKind::Send { acks: 1, base_offset, .. } = &mut op.kind {
@@ -444,11 +446,22 @@ impl History {
         self.exempts(check, Excuse::DroppedFsync, |it| it.is_invalidated(tp, offset, observed_at))
     }
 
-    /// Returns whether an operation is wrong, unless a dropped fsync may have given `offset` to a second record. A
-    /// group must then get that record too.
+    /// Returns when a partition was first requested, if it was added to its topic.
+    #[must_use]
+    pub fn added_at(&self, tp: &Tp) -> Option<u64> {
+        self.added_partitions.iter().find(|(log, _)| tp.may_be(*log)).map(|(_, at)| *at)
+    }
+
+    /// Returns whether an operation of the share group is wrong, unless a dropped fsync may have given `offset` to a
+    /// second record after the group had reached the first. It must then get that record too.
     #[must_use]
     pub fn is_wrong_unless_reused(&self, check: &'static str, is_wrong: bool, tp: &Tp, offset: i64) -> bool {
-        self.is_unexcused(check, is_wrong, Excuse::DroppedFsync, |it| offset >= it.first_lost_offset(tp))
+        self.is_unexcused(check, is_wrong, Excuse::DroppedFsync, |circumstances| {
+            circumstances.losses_of(tp).any(|loss| {
+                let reused_end = loss.recovered_end.max(self.share_group_reach(tp, loss.observed_until));
+                (loss.from..reused_end).contains(&offset)
+            })
+        })
     }
 
     /// Exempts an operation if a deposed leader or coordinator has responded to it.

@@ -86,6 +86,7 @@ const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::ReadRepeats => &["nonmonotonic-poll"],
         InjectedBug::CommitIsForgotten => &["lost-commit"],
         InjectedBug::CommittedIsAhead => &["delivery-skip"],
+        InjectedBug::NewPartitionsHaveNoOffset => &["new-partition-skipped"],
         InjectedBug::PartitionIsShared | InjectedBug::TaskIsShared => &["double-owner"],
         InjectedBug::ChangeIsForgotten => &["metadata-regress", "lost-config", "wrong-voters", "wrong-deletion"],
         InjectedBug::EpochRegresses => &["epoch-regress"],
@@ -132,6 +133,7 @@ fn plan_for_bug(bug: InjectedBug, seed: u64) -> Option<Plan> {
         InjectedBug::CorruptReadIsEmpty | InjectedBug::DroppedFsyncEmptiesLog => &[Feature::DroppedFsyncs],
         InjectedBug::FlushIsSkipped => &[Feature::PowerLosses],
         InjectedBug::HoldIsIgnored => &[Feature::HeldRetention],
+        InjectedBug::NewPartitionsHaveNoOffset => &[Feature::AddedPartitions],
         InjectedBug::FlushErrorIsIgnored => &[Feature::IoErrors, Feature::PowerLosses],
         InjectedBug::DiskFullIsIgnored | InjectedBug::FreeSpaceIsNotSeen => &[Feature::FullDisks],
         InjectedBug::LogDirFailureIsIgnored => &[Feature::IoErrors, Feature::SeveralLogDirs, Feature::Crashes],
@@ -176,7 +178,9 @@ fn injected_bugs_at_odd_indexes_are_detected_by_expected_check() {
 fn every_injected_replication_bug_is_detected_by_expected_check() {
     for bug in InjectedBug::CLUSTER_ONLY {
         let is_found = |seed| {
-            let report = Simulation::new(seed, Plan { bug: *bug, ..Plan::of_unstable_cluster(seed) }).run();
+            let mut plan = Plan { bug: *bug, ..Plan::of_unstable_cluster(seed) };
+            plan.flushes_before_ack &= *bug != InjectedBug::FollowersAreNotAwaited;
+            let report = Simulation::new(seed, plan).run();
             report.anomalies.iter().any(|a| expected_anomalies(*bug).contains(&a.name))
         };
         assert!((0..50).any(is_found), "{bug:?} was not detected in 50 cluster seeds");

@@ -177,6 +177,10 @@ log.dirs: /var/lib/ottla/data
 {{- end -}}
 inter.broker.listener.name: INTERNAL
 listener.security.protocol.map: {{ $protocols }}
+{{- if not (include "ottla.isSecured" .) }}
+{{- /* Pods and load balancers can have public addresses, and the values have opted out. */}}
+ottla.trusted.networks: 0.0.0.0/0,::/0
+{{- end }}
 {{- if .Values.tls.secretName }}
 ssl.keystore.type: PEM
 ssl.keystore.location: /etc/ottla/tls/keystore.pem

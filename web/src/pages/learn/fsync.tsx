@@ -108,8 +108,8 @@ export function Fsync() {
         requires it.
       </p>
       <InOttla>
-        The default is the opposite: an ack with <code>acks=all</code> means that every in-sync replica has flushed the
-        record, and no consumer sees it earlier. One fsync covers all the partitions on a disk, where Apache Kafka needs
+        The default is the opposite: an ack, even with <code>acks=1</code>, means that every in-sync replica has flushed
+        the record, and no consumer sees it earlier. One fsync covers all the partitions on a disk, where Apache Kafka needs
         one per partition. <code>{SETTING}=false</code> gives Kafka’s behaviour, which temporary nodes and this guide’s
         other figures have. After all replicas have crashed, Ottla’s controller compares their logs and elects the most
         complete one, where Kafka’s elects the last leader. See{" "}

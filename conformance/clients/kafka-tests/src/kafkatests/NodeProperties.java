@@ -54,26 +54,14 @@ final class NodeProperties {
             "ottla.http.listener", "localhost:" + node.reservePort(HTTP, 0),
             "ottla.http.security.protocol", "PLAINTEXT",
             "ottla.http.anonymous.access", "metrics",
-            // Some tests delete __consumer_offsets, which Ottla rejects by default.
-            "ottla.delete.internal.topic.enable", "true",
+            "ottla.defaults", "kafka",
             // Tests list the reassignments, and would find those that add replicas to __consumer_offsets.
             "ottla.offsets.topic.auto.replication.enable", "false",
-            // Tests expect Kafka's min.insync.replicas, and that replicas stay where they are.
-            "ottla.auto.replication.enable", "false",
             // Tests list the topics, and would find the registry's.
             "ottla.registry.enable", "false"));
-        // Tests expect a released record at once, and no dead-letter topic.
-        properties.putIfAbsent("group.share.max.release.backoff.ms", "0");
-        properties.putIfAbsent("errors.deadletterqueue.auto.create.topics.enable", "false");
-        // Ottla's default follows the number of brokers.
-        properties.putIfAbsent("default.replication.factor", "1");
-        if (CurrentTest.isRequestTest()) {
-            // Ottla rebalances faster by default. These tests expect Kafka's intervals in the responses.
-            for (String type : new String[] {"consumer", "share", "streams"}) {
-                String assignmentInterval = "group." + type + ".assignment.interval.ms";
-                properties.put(assignmentInterval, config.getInt(assignmentInterval).toString());
-            }
-            properties.put("ottla.group.rebalance.heartbeat.interval.ms", "60000");
+        if (!CurrentTest.isRequestTest()) {
+            // Only the request tests expect Kafka's intervals in the responses, and the others finish sooner.
+            properties.put("ottla.group.rebalance.heartbeat.interval.ms", "500");
         }
     }
 

@@ -30,7 +30,7 @@ enum Verb {
     /// Measure the produce throughput, and the latency until the acknowledgement.
     #[command(after_help = examples(&[
         "ottla bench produce --records 5k --size 1KiB",
-        "ottla bench produce --records 200 --rate 1k --acks 1",
+        "ottla bench produce --records 200 --rate 1k",
     ]))]
     Produce {
         #[command(flatten)]

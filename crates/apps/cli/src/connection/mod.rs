@@ -90,6 +90,16 @@ impl ConnectionArgs {
             .to_string()
     }
 
+    /// Names the cluster in a plan: its address, and the profile, file or variable that has chosen it.
+    pub(crate) fn describe(&self, connection: &Connection) -> String {
+        let address = connection.bootstrap();
+        match (&self.profile, &connection.origin) {
+            (Some(profile), _) => format!("Cluster: {address} (profile \"{profile}\")"),
+            (None, Some(origin)) if self.bootstrap.is_none() => format!("Cluster: {address} ({origin})"),
+            (None, _) => format!("Cluster: {address}"),
+        }
+    }
+
     /// Returns the properties from `--profile`, `--config`, `-X` and the address flags alone.
     pub(crate) fn explicit(&self) -> Result<Connection> {
         Connection::new(&self.sources()?)

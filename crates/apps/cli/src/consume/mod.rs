@@ -61,8 +61,9 @@ pub(crate) struct ConsumeArgs {
     group: Option<String>,
     /// Take records from this share group, as a worker of a queue does, and accept what was printed.
     ///
-    /// No other member of the group gets an accepted record. A new group starts at the end of each partition, unless
-    /// its config share.auto.offset.reset says otherwise. -o json adds the field delivery_count.
+    /// No other member of the group gets an accepted record. The group's config share.auto.offset.reset says where a
+    /// new group starts: in Ottla at the first record, in Apache Kafka at the end. -o json adds the field
+    /// delivery_count.
     #[arg(long, value_name = "GROUP", conflicts_with = "group", value_parser = NonEmptyStringValueParser::new())]
     share_group: Option<String>,
     /// Where to start in each partition; by default, at @earliest.

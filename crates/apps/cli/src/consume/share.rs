@@ -214,8 +214,8 @@ impl<'a> ShareReader<'a> {
         }
 
         format!(
-            "{note} Other members may hold the available records. A new share group starts at the end of each \
-             partition, unless `{}` ran before its first member joined.",
+            "{note} Other members may hold the available records. With Apache Kafka's defaults, a new share group \
+             starts at the end of each partition, unless `{}` ran before its first member joined.",
             start_command(&self.consumer.config().group_id)
         )
     }

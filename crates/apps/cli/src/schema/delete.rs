@@ -37,6 +37,13 @@ pub(super) async fn run(args: DeleteArgs, registry: &mut Registry, cx: &Context)
     let table = Table::new(["SUBJECT", "VERSIONS"], [[Cell::from(subject), Cell::list(&deletion.versions)]]);
     cx.print(&Report::new("DeletedSchemas", [item]).table(table))?;
 
+    // A registry that the user has named need not belong to the cluster.
+    if cx.connection()?.registry().is_some()
+        && let Some(url) = registry.pin_server()
+    {
+        cx.note(format!("Schema registry: {url}"));
+    }
+
     let question = if args.permanent {
         format!("Permanently delete {deletion}? Records that use them may become unreadable.")
     } else {

@@ -18,14 +18,15 @@ pub(super) const TRANSACTION_PARTITIONS: i32 = 3;
 pub(super) const TRANSACTION_TIMEOUT_MS: u32 = 10_000;
 
 const NODES: &[(&str, &str)] = &[
+    ("ottla.defaults", "kafka"),
     ("auto.create.topics.enable", "false"),
-    // The explorer teaches Apache Kafka's defaults.
-    ("ottla.auto.replication.enable", "false"),
+    ("group.consumer.assignment.interval.ms", "1"),
     ("group.consumer.heartbeat.interval.ms", "3000"),
     ("group.consumer.min.heartbeat.interval.ms", "100"),
     ("group.consumer.min.session.timeout.ms", "100"),
     ("group.consumer.session.timeout.ms", "10000"),
     ("group.min.session.timeout.ms", "100"),
+    ("group.share.assignment.interval.ms", "1"),
     ("group.share.heartbeat.interval.ms", "1000"),
     ("group.share.min.heartbeat.interval.ms", "100"),
     ("group.share.min.record.lock.duration.ms", "1000"),
@@ -35,10 +36,7 @@ const NODES: &[(&str, &str)] = &[
     ("log.cleaner.backoff.ms", "1000"),
     ("log.cleaner.dedupe.buffer.size", "100000"),
     ("log.retention.check.interval.ms", "1000"),
-    // The guide teaches how Apache Kafka behaves.
-    ("errors.deadletterqueue.auto.create.topics.enable", "false"),
-    ("group.share.max.release.backoff.ms", "0"),
-    ("ottla.stall.failover.enable", "false"),
+    ("ottla.group.rebalance.heartbeat.interval.ms", "500"),
     ("share.coordinator.state.topic.num.partitions", "1"),
 ];
 

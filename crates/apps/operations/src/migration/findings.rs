@@ -155,7 +155,7 @@ impl Findings {
                 "one replica, so partitions are offline while their broker restarts",
             );
         } else if *replicas <= min_isr {
-            let problem = "no more replicas than min.insync.replicas, so acks=all writes wait while a broker restarts";
+            let problem = "no more replicas than min.insync.replicas, so writes wait while a broker restarts";
             add("availability", Severity::Difference, problem);
         }
 

@@ -84,7 +84,7 @@ fn parse_topic_id(text: &str) -> Result<TopicId, &'static str> {
 /// Restores `topic`, or continues an interrupted attempt.
 pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) -> anyhow::Result<()> {
     TopicRestore::check_name(topic)?;
-    let Clients { admin: builder, .. } = args.client.connect().await.map_err(store::Reported)?;
+    let Clients { admin: builder, description, .. } = args.client.connect().await.map_err(store::Reported)?;
     let admin = builder.clone().build()?;
     let cluster = admin.describe_cluster().await?;
     if let Some(broker) = find_foreign_broker(&admin.limited_to(BROKER_TIMEOUT), &cluster).await {
@@ -129,6 +129,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     };
     let groups = if name == topic || args.with_offsets { Vec::from_iter(plan.groups().await?) } else { Vec::new() };
     report::print_target(&definition, &groups)?;
+    writeln!(stdout(), "{description}")?;
 
     let mut changes = args.configs.clone();
     let expired = plan.expired(&definition.effective, expired::now()?).await?;

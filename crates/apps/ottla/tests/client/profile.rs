@@ -1,7 +1,7 @@
 //! Profiles, and the order in which a command looks for its cluster.
 
 use crate::harness::{Outcome, Running};
-use crate::testkit::{TempDir, command, exit};
+use crate::testkit::{Cluster, TempDir, command, exit};
 
 fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
     let mut command = command(&line.split(' ').collect::<Vec<_>>());
@@ -73,4 +73,28 @@ fn failure_names_the_profile_that_an_address_has_disabled() {
 
     assert!(error("").contains("add --profile secure"));
     assert!(!error(" --profile secure").contains("add --profile"));
+}
+
+#[test]
+fn a_plan_names_its_profile_and_address() {
+    let cluster = Cluster::own(1);
+    let topic = cluster.create_topic(1);
+    let address = cluster.bootstrap();
+
+    let home = TempDir::new("profiles");
+    for line in [&format!("profile set production -b {address}"), "profile use production"] {
+        run(&home, &[], line).success();
+    }
+
+    let expected = format!("Cluster: {address} (profile \"production\")\n");
+    for line in [
+        format!("topic delete {topic}"),
+        format!("topic delete {topic} --quiet --profile production"),
+        format!("topic delete {topic} --dry-run"),
+        format!("topic add-partitions {topic} --add 1 --yes"),
+        format!("topic delete {topic} --yes"),
+    ] {
+        let outcome = run(&home, &[], &line);
+        assert!(outcome.stderr.contains(&expected), "{line}: {outcome:?}");
+    }
 }

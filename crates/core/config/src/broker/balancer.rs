@@ -25,8 +25,8 @@ keys! {
         Some("recommend"), OneOf(&["off", "recommend", "on"]), ClusterWide(Portable, Nothing), Supported,
         "Whether the cluster heals itself. With on, the active controller replaces dead brokers and voters, fills new \
          brokers, relieves full disks and repairs rack placement. With recommend, health checks and the console show \
-         the plan, and `ottla cluster heal` applies it. With ottla.auto.replication.enable, as in a new cluster, the \
-         default is on.";
+         the plan, and `ottla cluster heal` applies it. Without ottla.auto.replication.enable, the default is \
+         recommend.";
     OTTLA_BALANCER_NODE_TIMEOUT_MS: Long = "ottla.balancer.node.timeout.ms",
         Some("900000"), AtLeast(0), ClusterWide(Portable, Nothing), Supported,
         "How long a broker or a voter must be down before self-healing replaces it. A broker that is stalled or \

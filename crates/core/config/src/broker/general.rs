@@ -28,8 +28,7 @@ keys! {
         "Partition count of topics that are created without an explicit count, including auto-created topics.";
     DEFAULT_REPLICATION_FACTOR: Int = "default.replication.factor",
         Some("1"), Any, ReadOnly, Supported,
-        "Replication factor of topics that are created without an explicit one, including auto-created topics. \
-         Unless it is set, it is the number of brokers, up to three; see ottla.auto.replication.enable.";
+        "Replication factor of topics that are created without an explicit one, including auto-created topics.";
     AUTO_CREATE_TOPICS_ENABLE: Boolean = "auto.create.topics.enable",
         Some("true"), Any, ReadOnly, Supported,
         "Whether a Metadata request for a missing topic creates that topic, provided that the client allows it.";

@@ -51,8 +51,7 @@ keys! {
         "Maximum length of the metadata string that a client can attach to a committed offset.";
     OFFSETS_RETENTION_MINUTES: Int = "offsets.retention.minutes",
         Some("10080"), AtLeast(1), ReadOnly, Supported,
-        "How long a group's committed offsets are retained after the group becomes empty. Unless this is set \
-         explicitly, Ottla keeps them beyond that time for as long as their records are retained and it has memory.";
+        "How long a group's committed offsets are retained after the group becomes empty.";
     OFFSETS_RETENTION_CHECK_INTERVAL_MS: Long = "offsets.retention.check.interval.ms",
         Some("600000"), AtLeast(1), ReadOnly, Supported,
         "Interval at which the group coordinator removes expired committed offsets.";
@@ -99,8 +98,7 @@ keys! {
          classic), bidirectional or disabled.";
     GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS: Int = "group.consumer.assignment.interval.ms",
         Some("1000"), AtLeast(0), ClusterWide(Portable, Nothing), Supported,
-        "Default minimum time between two assignment computations for a consumer group. Unless this is set \
-         explicitly, Ottla uses 1 ms plus 0.1 ms per group member.";
+        "Default minimum time between two assignment computations for a consumer group.";
     GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS: Int = "group.consumer.min.assignment.interval.ms",
         Some("0"), AtLeast(0), ReadOnly, Supported,
         "Lowest value allowed for the group config consumer.assignment.interval.ms.";

@@ -182,9 +182,9 @@ keys! {
          name.";
     MIN_INSYNC_REPLICAS: Int = "min.insync.replicas",
         Some("1"), AtLeast(1), ClusterWide(Portable, cost::MIN_ISR), Supported,
-        "Minimum ISR size, including the leader, for a write with acks=all to succeed. Default for the topic config \
-         of the same name. The value in server.properties only initializes the cluster-wide default; change it later \
-         with kafka-configs. With ottla.auto.replication.enable, the default is 2 for a topic with three replicas.";
+        "Minimum ISR size, including the leader, for a write to be committed. Default for the topic config of the \
+         same name. The value in server.properties only initializes the cluster-wide default; change it later with \
+         kafka-configs.";
     UNCLEAN_LEADER_ELECTION_ENABLE: Boolean = "unclean.leader.election.enable",
         Some("false"), Any, ClusterWide(Portable, cost::UNCLEAN_ELECTION), Supported,
         "Whether an out-of-sync replica may become leader when no in-sync replica is available, which can lose \

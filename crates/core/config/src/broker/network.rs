@@ -52,8 +52,7 @@ keys! {
         "Receive buffer size (SO_RCVBUF) of accepted connections. -1 uses the OS default.";
     SOCKET_LISTEN_BACKLOG_SIZE: Int = "socket.listen.backlog.size",
         Some("1024"), AtLeast(1), ReadOnly, Supported,
-        "Maximum number of connections waiting to be accepted on a listener. The default is higher than Kafka's 50, \
-         because a client that overflows the backlog waits a second before it retries.";
+        "Maximum number of connections waiting to be accepted on a listener.";
     MAX_CONNECTIONS: Int = "max.connections",
         Some("2147483647"), AtLeast(0), ClusterWide(Portable, cost::CONNECTION_LIMIT), Supported,
         "Maximum number of concurrent client connections to this node. The open file limit and \

@@ -34,6 +34,10 @@ keys! {
         None, Any, ReadOnly, Supported,
         "URL of the Kafka Connect worker whose connectors the web console shows, such as http://localhost:8083. It \
          may contain a user name and a password.";
+    OTTLA_DEFAULTS: String = "ottla.defaults",
+        Some("ottla"), OneOfIgnoringCase(&["ottla", "kafka"]), ReadOnly, Supported,
+        "Whose defaults apply. With kafka, the node behaves like an Apache Kafka broker without settings, and can \
+         lose records as that does. A config that is set keeps its value. It must be the same on all nodes.";
     OTTLA_DELETE_INTERNAL_TOPIC_ENABLE: Boolean = "ottla.delete.internal.topic.enable",
         Some("false"), Any, ReadOnly, Supported,
         "Whether a controller lets clients delete internal topics, such as __consumer_offsets. The state in a deleted \
@@ -79,9 +83,9 @@ keys! {
          ottla_metrics_series_omitted counts the rest.";
     OTTLA_FLUSH_BEFORE_ACK: Boolean = "ottla.flush.before.ack",
         Some("true"), Any, ClusterWide(Portable, cost::FLUSH_BEFORE_ACK), Supported,
-        "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \
-         in Apache Kafka, a power loss can take recent records and offset commits. A temporary node defaults to false. \
-         Default for the topic config of the same name.";
+        "Whether every in-sync replica flushes a record before it is acknowledged and consumers get it. With false, \
+         a power loss can take recent records and offset commits, and acks=1 waits only for the leader. A temporary \
+         node defaults to false. Default for the topic config of the same name.";
     OTTLA_LOSSES_ACKNOWLEDGED_UNTIL: Long = LOSSES_ACKNOWLEDGED,
         // A later loss needs a later time.
         Some("0"), Between(0, i64::MAX - 1), ClusterWide(ThisCluster, Nothing), Supported,
@@ -145,6 +149,10 @@ keys! {
     OTTLA_AUTHENTICATION_TIMEOUT_MS: Int = "ottla.authentication.timeout.ms",
         Some("10000"), AtLeast(1), ReadOnly, Supported,
         "Time within which a new connection must complete its TLS and SASL handshakes.";
+    OTTLA_TRUSTED_NETWORKS: List = "ottla.trusted.networks",
+        Some(""), Any, ReadOnly, Supported,
+        "Addresses and networks, such as 203.0.113.0/24, that a port without authentication serves in addition to \
+         this machine and the private ranges. With 0.0.0.0/0,::/0, it serves everyone.";
     OTTLA_JAAS_FILE: String = "ottla.jaas.file",
         None, Any, ReadOnly, Supported,
         "Path of a JAAS file, whose KafkaServer sections apply where sasl.jaas.config is not set for a listener and \

@@ -48,8 +48,7 @@ keys! {
          org.apache.kafka.common.replica.RackAwareReplicaSelector, which prefers a replica in the consumer's rack.";
     FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE: Boolean = "follower.fetch.last.tiered.offset.enable",
         Some("true"), Any, ClusterWide(Portable, Nothing), Supported,
-        "Whether an empty follower copies only the records that are not in tiered storage. In Apache Kafka, the \
-         default is false.";
+        "Whether an empty follower copies only the records that are not in tiered storage.";
     QUOTA_WINDOW_NUM: Int = "quota.window.num",
         Some("11"), AtLeast(1), ReadOnly, Supported,
         "Number of windows for client quotas. A previously idle client may burst up to the combined quota of all \

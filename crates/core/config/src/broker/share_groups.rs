@@ -39,8 +39,7 @@ keys! {
         "Server-side assignors available to share groups.";
     GROUP_SHARE_ASSIGNMENT_INTERVAL_MS: Int = "group.share.assignment.interval.ms",
         Some("1000"), AtLeast(0), ClusterWide(Portable, Nothing), Supported,
-        "Default minimum time between two assignment computations for a share group. Unless this is set explicitly, \
-         Ottla uses 1 ms plus 0.1 ms per group member.";
+        "Default minimum time between two assignment computations for a share group.";
     GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS: Int = "group.share.min.assignment.interval.ms",
         Some("0"), AtLeast(0), ReadOnly, Supported,
         "Lowest value allowed for the group config share.assignment.interval.ms.";
@@ -82,8 +81,8 @@ keys! {
         "Maximum number of share sessions that the broker caches.";
     ERRORS_DEADLETTERQUEUE_AUTO_CREATE_TOPICS_ENABLE: Boolean = "errors.deadletterqueue.auto.create.topics.enable",
         Some("true"), Any, ClusterWide(Portable, cost::DEFAULT_DEAD_LETTERS), Supported,
-        "Whether the broker creates a share group's dead-letter topic if it does not exist. With false, which is \
-         Apache Kafka's default, a group that names no dead-letter topic has none.";
+        "Whether the broker creates a share group's dead-letter topic if it does not exist. With false, a group \
+         that names no dead-letter topic has none.";
     ERRORS_DEADLETTERQUEUE_TOPIC_NAME_PREFIX: String = "errors.deadletterqueue.topic.name.prefix",
         Some("dlq."), Any, ClusterWide(Portable, Nothing), Supported,
         "Required name prefix for the dead-letter topics of share groups.";

@@ -43,8 +43,7 @@ keys! {
         "Default time that the first rebalance of a streams group waits for more members to join.";
     GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS: Int = "group.streams.assignment.interval.ms",
         Some("1000"), AtLeast(0), ClusterWide(Portable, Nothing), Supported,
-        "Default minimum time between two assignment computations for a streams group. Unless this is set \
-         explicitly, Ottla uses 1 ms plus 0.1 ms per group member.";
+        "Default minimum time between two assignment computations for a streams group.";
     GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS: Int = "group.streams.min.assignment.interval.ms",
         Some("0"), AtLeast(0), ReadOnly, Supported,
         "Lowest value allowed for the group config streams.assignment.interval.ms.";

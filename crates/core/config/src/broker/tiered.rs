@@ -73,9 +73,11 @@ keys! {
         "A counter that ottla backup purge raises. The backup then drops all earlier restore points.";
     OTTLA_BACKUP_REQUEST: Long = "ottla.backup.request",
         Some("0"), AtLeast(0), ClusterWide(Operation("`ottla backup now`"), Nothing), Supported,
-        "A counter that ottla backup now raises. The brokers then check the backup, and bring it up to date.";
+        "A counter that ottla backup now raises. The brokers then check the backup, and bring it up to date. The \
+         controller starts the counter once it has a store that no topic is tiered to, and from then on backups are on \
+         by default.";
     OTTLA_BACKUP_RETENTION_MS: Long = "ottla.backup.retention.ms",
-        Some("86400000"), AtLeast(0), ClusterWide(Portable, cost::BACKUP_RETENTION), Supported,
+        Some("604800000"), AtLeast(0), ClusterWide(Portable, cost::BACKUP_RETENTION), Supported,
         "For how many ms earlier states of the cluster, including deleted records and topics, can be restored.";
     OTTLA_REMOTE_LOG_METADATA_TOPIC_AUTO_REPLICATION_ENABLE: Boolean =
         "ottla.remote.log.metadata.topic.auto.replication.enable",

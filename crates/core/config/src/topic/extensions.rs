@@ -57,8 +57,9 @@ keys! {
          too many. No such topic is created automatically.";
     OTTLA_FLUSH_BEFORE_ACK: Boolean = "ottla.flush.before.ack",
         "true", Any, (Portable, cost::FLUSH_BEFORE_ACK), &[same(broker::OTTLA_FLUSH_BEFORE_ACK)],
-        "Whether every in-sync replica flushes a record before acks=all succeeds and consumers get it. With false, as \
-         in Apache Kafka, a power loss can take recent records. Transactions are flushed in either case.";
+        "Whether every in-sync replica flushes a record before it is acknowledged and consumers get it. With false, \
+         a power loss can take recent records, and acks=1 waits only for the leader. Transactions are flushed in \
+         either case.";
     OTTLA_RETENTION_HOLD_GROUPS: List = "ottla.retention.hold.groups",
         "", Any, (Portable, cost::HOLD), &[],
         "The consumer groups and share groups whose unread records stay beyond retention.ms and retention.bytes. * \

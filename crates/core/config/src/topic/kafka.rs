@@ -100,9 +100,8 @@ keys! {
         "Minimum age of a record before it can be compacted.";
     MIN_INSYNC_REPLICAS: Int = "min.insync.replicas",
         "1", AtLeast(1), (Portable, cost::MIN_ISR), &[same(broker::MIN_INSYNC_REPLICAS)],
-        "Minimum ISR size, including the leader, for a write with acks=all to succeed. Below it, such writes are \
-         rejected with NOT_ENOUGH_REPLICAS. With ottla.auto.replication.enable, as in a new cluster, the default is 2 \
-         once the topic has three replicas.";
+        "Minimum ISR size, including the leader, for a write to be committed. Below it, writes with acks=all are \
+         rejected with NOT_ENOUGH_REPLICAS, and so are those with acks=1 unless flushes are off.";
     PREALLOCATE: Boolean = "preallocate",
         "false", Any, (Portable, Nothing), &[same(broker::LOG_PREALLOCATE)],
         "Whether disk space for a whole segment is reserved when the segment is created.";

@@ -13,7 +13,7 @@ pub(crate) const MIN_INSYNC_REPLICAS: &str = broker::MIN_INSYNC_REPLICAS.name;
 pub(crate) const DEFAULT_REPLICATION_FACTOR: &str = broker::DEFAULT_REPLICATION_FACTOR.name;
 
 /// Returns whether `configs` set [`AUTO_REPLICATION`] to true.
-pub(crate) fn enables_auto_replication(configs: &ConfigMap) -> bool {
+pub(super) fn enables_auto_replication(configs: &ConfigMap) -> bool {
     let none = ConfigMap::new();
     Reader { layers: Layers { broker: &none, cluster: configs, properties: &none } }
         .get(broker::OTTLA_AUTO_REPLICATION_ENABLE)
@@ -24,6 +24,13 @@ impl Layers<'_> {
     /// initializes it.
     pub(crate) fn has_auto_replication(&self) -> bool {
         enables_auto_replication(self.cluster)
+    }
+
+    /// Returns the [`AUTO_REPLICATION`] that the node's own properties choose, if any.
+    pub(crate) fn own_auto_replication(&self) -> Option<bool> {
+        let none = ConfigMap::new();
+        let own = Reader { layers: Layers { broker: &none, cluster: &none, properties: self.properties } };
+        own.is_set(broker::OTTLA_AUTO_REPLICATION_ENABLE).then(|| own.get(broker::OTTLA_AUTO_REPLICATION_ENABLE))
     }
 
     /// Returns the `min.insync.replicas` of a topic with these overrides.

@@ -5,11 +5,12 @@
 //! other brokers' `server.properties` could delete records that they retain.
 
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_config::balancer::AUTO_REPLICATION;
+use ottla_config::defaults::Difference;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
 use super::auto_replication::{MIN_INSYNC_REPLICAS, enables_auto_replication};
@@ -18,14 +19,15 @@ use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, fo
 
 /// The properties that need a restart, and so have no cost in their definition, but for which a different value can
 /// lose records or committed offsets.
-const CRITICAL_READ_ONLY: [&str; 3] = [
+const CRITICAL_READ_ONLY: [&str; 4] = [
     broker::LOG_CLEANER_ENABLE.name,
     broker::OFFSETS_RETENTION_MINUTES.name,
+    broker::OTTLA_DEFAULTS.name,
     broker::TRANSACTIONAL_ID_EXPIRATION_MS.name,
 ];
 
 /// The compared properties that are not the default of a topic config.
-const BROKER_PROPERTIES: [&str; 17] = [
+const BROKER_PROPERTIES: [&str; 18] = [
     broker::AUTO_CREATE_TOPICS_ENABLE.name,
     broker::DEFAULT_REPLICATION_FACTOR.name,
     broker::DELETE_TOPIC_ENABLE.name,
@@ -34,6 +36,7 @@ const BROKER_PROPERTIES: [&str; 17] = [
     broker::OFFSETS_RETENTION_MINUTES.name,
     broker::OFFSETS_TOPIC_NUM_PARTITIONS.name,
     broker::OFFSETS_TOPIC_REPLICATION_FACTOR.name,
+    broker::OTTLA_DEFAULTS.name,
     broker::OTTLA_REGISTRY_TOPIC.name,
     broker::PRODUCER_ID_EXPIRATION_MS.name,
     broker::REPLICA_LAG_TIME_MAX_MS.name,
@@ -95,6 +98,18 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         let of_broker = |at: usize| value(key, [&per_broker[at], &files[at], &built_in[at]]);
         let theirs: OrdSet<String> = (0..brokers.len()).map(of_broker).collect();
         let is_own = is_set(key, own);
+
+        // A value that follows from `ottla.defaults` is neither adopted nor reported, because that property is.
+        let is_chosen = |layer: &ConfigMap| is_set(key, layer);
+        if Difference::of(key).is_some() && !is_own && !per_broker.iter().chain(&files).any(is_chosen) {
+            if !is_partial {
+                result.adopted.remove(name);
+            }
+            if !result.adopted.contains_key(name) {
+                continue;
+            }
+        }
+
         if theirs.len() == 1
             && !is_own
             && !is_partial
@@ -127,6 +142,13 @@ pub(crate) fn for_backup(layers: Layers<'_>) -> Properties {
         if own != value(key, [&none; 3]) {
             defaults.extend(names_of(key).next().map(|name| (name.into(), own)));
         }
+    }
+
+    // A restored cluster may have tiered topics from its first start, and would then not turn backups on.
+    if !is_set(broker::OTTLA_BACKUP_INTERVAL_MS.definition, layers.cluster)
+        && let Some(interval_ms) = layers.default_backup_interval_ms(true)
+    {
+        defaults.entry(BACKUP_INTERVAL.into()).or_insert_with(|| interval_ms.to_string());
     }
 
     // The backup of a temporary node must not give a cluster that does not flush.
@@ -233,6 +255,18 @@ mod tests {
         assert_eq!(result.critical, ["log.retention.ms is 3600000 on this node, but -1 on the other brokers"]);
         assert_eq!((result.adopted.len(), result.harmless.len()), (0, 1));
         assert_eq!(applicable(&properties(&[ADOPTED]), &properties(&[("log.retention.hours", "1")])).len(), 0);
+    }
+
+    #[test]
+    fn kafkas_defaults_are_adopted_as_one_property() {
+        const KAFKA: (&str, &str) = ("ottla.defaults", "kafka");
+        let brokers =
+            [[with_file(&[KAFKA]), described(Source::Default, &[(topic::FLUSH_BEFORE_ACK, "false")])].concat()];
+
+        assert_eq!(first_join(&[], &brokers), Comparison { adopted: properties(&[KAFKA]), ..Comparison::default() });
+        assert_eq!(first_join(&[KAFKA], &brokers), Comparison::default());
+        let conflict = first_join(&[KAFKA], &[with_file(&[])]);
+        assert_eq!(conflict.critical, ["ottla.defaults is kafka on this node, but ottla on the other brokers"]);
     }
 
     #[test]

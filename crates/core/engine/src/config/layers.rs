@@ -10,7 +10,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use super::value::{ConfigValue, Validate as _};
-use super::{ConfigKey, ConfigType, Unit};
+use super::{ConfigKey, ConfigType, Defaults, Unit, broker};
 
 /// Unparsed config values by name.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -65,6 +65,12 @@ pub struct Layers<'a> {
 }
 
 impl Layers<'_> {
+    /// Returns whose defaults apply.
+    #[must_use]
+    pub fn defaults(&self) -> Defaults {
+        defaults_in(self.properties)
+    }
+
     /// Returns the config's value in every layer that sets it, highest precedence first. The default, if any, comes
     /// last.
     ///
@@ -92,7 +98,7 @@ impl Layers<'_> {
             }
         }
 
-        if let Some(default) = key.default {
+        if let Some(default) = self.defaults().of(key) {
             found.push(LayerValue {
                 name: key.name.to_owned(),
                 value: default.to_owned(),
@@ -112,8 +118,16 @@ impl Layers<'_> {
     }
 }
 
+/// Reads `ottla.defaults`.
+pub(super) fn defaults_in(properties: &Properties) -> Defaults {
+    match properties.get(broker::OTTLA_DEFAULTS.name) {
+        Some(text) if text.trim().eq_ignore_ascii_case("kafka") => Defaults::Kafka,
+        Some(_) | None => Defaults::Ottla,
+    }
+}
+
 /// Parses a layer's value and converts it to the config's unit. Returns `None` if it is invalid.
-fn convert(key: &ConfigKey, layer: &LayerValue) -> Option<ConfigValue> {
+pub(super) fn convert(key: &ConfigKey, layer: &LayerValue) -> Option<ConfigValue> {
     if layer.unit == Unit::Same {
         return key.check(&layer.value).ok();
     }

@@ -21,6 +21,7 @@ pub(crate) mod modern_group;
 mod node;
 pub(crate) mod offset_reset;
 mod outbound;
+mod overridden;
 mod reader;
 mod registry;
 mod remote_storage;
@@ -36,7 +37,7 @@ mod topic_config;
 mod transactions;
 mod value;
 
-pub(crate) use auto_replication::{DEFAULT_REPLICATION_FACTOR, MIN_INSYNC_REPLICAS, enables_auto_replication};
+pub(crate) use auto_replication::{DEFAULT_REPLICATION_FACTOR, MIN_INSYNC_REPLICAS};
 pub(crate) use balancer::{BALANCER_MODE, BalancerConfig};
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
@@ -54,11 +55,12 @@ pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use ottla_config::prefix::{is_security_property, prefixed, unprefixed};
 pub use ottla_config::{
-    CLIENT_METRICS, ConfigKey, ConfigType, GROUP, Key, Owner, Scope, Status, Synonym, Unit, UpdateMode, Validator,
-    broker, group,
+    CLIENT_METRICS, ConfigKey, ConfigType, Defaults, GROUP, Key, Owner, Scope, Status, Synonym, Unit, UpdateMode,
+    Validator, broker, group,
 };
+pub(crate) use overridden::Overridden;
 pub use registry::RegistryConfig;
-pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};
+pub(crate) use remote_storage::{BACKUP_INTERVAL, BACKUP_REQUEST, PURGE_REQUEST};
 pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use share_partition::SharePartitionConfig;

@@ -30,7 +30,7 @@ use super::share_partition::SharePartitionConfig;
 use super::share_state::ShareStateConfig;
 use super::transactions::TransactionsConfig;
 use super::value::Validate as _;
-use super::{GROUP, Status, broker, names, topic};
+use super::{Defaults, GROUP, Status, broker, names, topic};
 
 /// The errors and warnings from validating each property individually.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -127,6 +127,8 @@ pub struct NodeConfig {
     /// Whether `--join` found no broker with which to [compare defaults](super::cluster_defaults). A new broker may
     /// then start only as the cluster's first broker.
     pub has_unchecked_defaults: bool,
+    /// `ottla.defaults`.
+    pub defaults: Defaults,
     /// Whether `process.roles` includes `broker`.
     pub is_broker: bool,
     /// Whether `process.roles` includes `controller`.
@@ -301,6 +303,7 @@ impl NodeConfig {
             first_producer_id: 0,
             requires_cluster_listeners: false,
             has_unchecked_defaults: false,
+            defaults: reader.layers.defaults(),
             is_broker,
             is_controller,
             quorum,

@@ -1,8 +1,9 @@
 //! The values of `share.auto.offset.reset`.
 
 /// Where a share group starts in a partition that it has not consumed before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum OffsetReset {
+    #[default]
     Earliest,
     Latest,
     /// At the first record that is at most this many ms old (KIP-1106).

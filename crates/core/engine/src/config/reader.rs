@@ -18,10 +18,11 @@ impl Reader<'_> {
         T::from_config(self.layers.effective(key.definition, None).map(|(value, _)| value))
     }
 
-    /// Returns whether the property is set explicitly in any layer.
+    /// Returns whether someone has chosen the property's value, in any layer or through `ottla.defaults`.
     pub(super) fn is_set<T>(&self, key: Key<T>) -> bool {
         let Layers { broker, cluster, properties } = self.layers;
         [broker, cluster, properties].iter().any(|layer| layer.contains_key(key.name))
+            || self.layers.defaults().chosen(key.definition).is_some()
     }
 
     pub(super) fn integer<T: FromConfig + Into<i64>>(&self, key: Key<T>) -> i64 {

@@ -8,9 +8,10 @@ use core::fmt;
 
 use ottla_storage_api::remote::BackupRequests;
 
-use super::broker;
 use super::error::ConfigError;
+use super::layers::Layers;
 use super::reader::Reader;
+use super::{Defaults, broker};
 
 /// The property that names the store.
 pub const REMOTE_STORAGE_URL: &str = broker::OTTLA_REMOTE_STORAGE_URL.name;
@@ -21,6 +22,8 @@ pub(crate) const BACKUP_INTERVAL: &str = broker::OTTLA_BACKUP_INTERVAL_MS.name;
 pub(crate) const BACKUP_RETENTION: &str = broker::OTTLA_BACKUP_RETENTION_MS.name;
 pub(crate) const BACKUP_REQUEST: &str = broker::OTTLA_BACKUP_REQUEST.name;
 pub(crate) const PURGE_REQUEST: &str = broker::OTTLA_BACKUP_PURGE_REQUEST.name;
+/// How many ms of writes a restore loses, unless someone has chosen that.
+const DEFAULT_BACKUP_INTERVAL_MS: i64 = 300_000;
 const OPTIONS: &str = broker::OTTLA_REMOTE_STORAGE_OPTIONS.name;
 const PLUGIN_CLASS: &str = broker::REMOTE_LOG_STORAGE_MANAGER_CLASS_NAME.name;
 const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";
@@ -58,6 +61,8 @@ pub struct RemoteStorageConfig {
     pub is_read_only: bool,
     /// `ottla.backup.interval.ms`, or `None` if there are no backups.
     pub backup_interval_ms: Option<i64>,
+    /// Whether someone has turned backups on or off.
+    pub is_backup_chosen: bool,
     /// `ottla.backup.retention.ms`.
     pub backup_retention_ms: i64,
     /// `ottla.backup.request` and `ottla.backup.purge.request`.
@@ -119,15 +124,37 @@ pub(super) fn is_plugin_property(name: &str) -> bool {
     })
 }
 
+impl Layers<'_> {
+    /// Returns the `ottla.backup.interval.ms` that applies unless it is set, or `None` if that makes no backups.
+    ///
+    /// They are on once the counter of requests exists. It stays in the metadata, so tiering a topic does not end them.
+    pub(crate) fn default_backup_interval_ms(&self, has_store: bool) -> Option<i64> {
+        let has_counter = self.cluster.contains_key(BACKUP_REQUEST);
+        (has_store && has_counter && self.defaults() == Defaults::Ottla).then_some(DEFAULT_BACKUP_INTERVAL_MS)
+    }
+
+    /// Returns whether the node is set up for tiered storage as in Apache Kafka.
+    pub(crate) fn declares_tiering(&self) -> bool {
+        Reader { layers: *self }.get(broker::REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
+    }
+}
+
 impl Reader<'_> {
     /// Reads all settings but the store, which cannot change.
     pub(super) fn remote_storage(&self, store: Option<Store>) -> RemoteStorageConfig {
-        let backup_interval_ms = self.integer(broker::OTTLA_BACKUP_INTERVAL_MS);
+        let is_backup_chosen = self.is_set(broker::OTTLA_BACKUP_INTERVAL_MS);
+        let backup_interval_ms = if is_backup_chosen {
+            Some(self.integer(broker::OTTLA_BACKUP_INTERVAL_MS)).filter(|interval_ms| *interval_ms > 0)
+        } else {
+            self.layers.default_backup_interval_ms(store.is_some())
+        };
+
         RemoteStorageConfig {
             store,
             chunk_bytes: self.unsigned(broker::RSM_CONFIG_CHUNK_SIZE),
             is_read_only: self.get(broker::OTTLA_REMOTE_STORAGE_READ_ONLY),
-            backup_interval_ms: (backup_interval_ms > 0).then_some(backup_interval_ms),
+            backup_interval_ms,
+            is_backup_chosen,
             backup_retention_ms: self.integer(broker::OTTLA_BACKUP_RETENTION_MS),
             backup_requests: BackupRequests {
                 backup: self.integer(broker::OTTLA_BACKUP_REQUEST),

@@ -6,9 +6,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_access::SecurityProtocol;
 use ottla_access::acl::Authorizer;
 use ottla_access::scram::ScramCredential;
+use ottla_access::{SecurityProtocol, TrustedNetworks};
 
 use super::Key;
 use super::broker;
@@ -55,6 +55,8 @@ pub struct SecurityConfig {
     pub registry: HttpSecurity,
     /// `ottla.http.anonymous.access`: any of `metrics` and `explorer`.
     pub http_anonymous: Vec<String>,
+    /// The addresses that a port without authentication serves.
+    pub trusted_networks: TrustedNetworks,
     pub(super) to_brokers: Outbound,
     pub(super) to_controllers: Outbound,
 }
@@ -100,6 +102,7 @@ impl Reader<'_> {
             http: self.http_security(broker::OTTLA_HTTP_SECURITY_PROTOCOL, listeners),
             registry: self.http_security(broker::OTTLA_REGISTRY_SECURITY_PROTOCOL, listeners),
             http_anonymous: self.get(broker::OTTLA_HTTP_ANONYMOUS_ACCESS),
+            trusted_networks: self.trusted_networks()?,
             to_brokers: self.outbound_to_brokers(listeners)?,
             to_controllers: self.outbound_to_controllers(listeners, quorum)?,
         })
@@ -126,6 +129,14 @@ impl Reader<'_> {
             allows_if_no_acl_found: self.get(broker::ALLOW_EVERYONE_IF_NO_ACL_FOUND),
             has_logins: listeners.iter().filter(|listener| !listener.is_controller).any(has_logins),
         }))
+    }
+
+    fn trusted_networks(&self) -> Result<TrustedNetworks, ConfigError> {
+        let entries = self.get(broker::OTTLA_TRUSTED_NETWORKS);
+        TrustedNetworks::parse(entries.iter().map(String::as_str)).map_err(|entry| {
+            let message = format!("'{entry}' is invalid; expected an IP address, or a network such as 203.0.113.0/24");
+            ConfigError::new(broker::OTTLA_TRUSTED_NETWORKS.name, message)
+        })
     }
 
     /// Returns a listener's `ssl.client.auth`, which is `none` without TLS.

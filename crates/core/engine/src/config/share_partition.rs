@@ -6,7 +6,7 @@ use core::ops::RangeInclusive;
 use super::layers::ConfigMap;
 use super::offset_reset::OffsetReset;
 use super::reader::Reader;
-use super::{Key, broker, group, topic};
+use super::{Defaults, Key, broker, group, topic};
 
 /// The group config that names the dead-letter topic.
 pub(crate) const DEAD_LETTER_TOPIC: &str = group::ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name;
@@ -22,6 +22,7 @@ pub(crate) const DEAD_LETTER_AUTO_CREATE: &str = broker::ERRORS_DEADLETTERQUEUE_
 /// The broker's defaults and limits for share-partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SharePartitionConfig {
+    defaults: Defaults,
     lock_duration_ms: Bounded,
     delivery_count_limit: Bounded,
     max_record_locks: Bounded,
@@ -53,8 +54,8 @@ pub(crate) struct Settings<'a> {
     pub(crate) is_read_committed: bool,
     /// `share.renew.acknowledge.enable`.
     pub(crate) allows_renewal: bool,
-    /// `share.auto.offset.reset`. `None` unless the group sets it.
-    pub(crate) offset_reset: Option<OffsetReset>,
+    /// `share.auto.offset.reset`.
+    pub(crate) offset_reset: OffsetReset,
     /// The backoff after a record's first delivery and the longest backoff, in ms. Each delivery doubles the backoff.
     pub(crate) backoff_ms: (i32, i32),
     /// `None` if the group drops the records that it gives up.
@@ -79,6 +80,7 @@ impl Reader<'_> {
             bounds: self.get(min)..=self.get(max),
         };
         SharePartitionConfig {
+            defaults: self.layers.defaults(),
             lock_duration_ms: bounded([
                 broker::GROUP_SHARE_RECORD_LOCK_DURATION_MS,
                 broker::GROUP_SHARE_MIN_RECORD_LOCK_DURATION_MS,
@@ -118,6 +120,7 @@ impl SharePartitionConfig {
     /// Applies a group's overrides, clamped to the broker's current bounds.
     pub(crate) fn settings<'a>(&self, overrides: &'a ConfigMap) -> Settings<'a> {
         let text = |name: &str| overrides.get(name).map(|text| text.trim());
+        let choice = |key: Key<Option<String>>| text(key.name).or_else(|| self.defaults.of(key.definition));
         let flag = |key: Key<bool>, default| text(key.name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
         let own = |key: Key<i32>, Bounded { bounds, .. }: &Bounded| {
             Some(text(key.name)?.parse::<i32>().ok()?.min(*bounds.end()).max(*bounds.start()))
@@ -134,13 +137,13 @@ impl SharePartitionConfig {
             max_record_locks: number(group::SHARE_PARTITION_MAX_RECORD_LOCKS, &self.max_record_locks)
                 .unsigned_abs()
                 .into(),
-            is_read_committed: text(group::SHARE_ISOLATION_LEVEL.name) == Some("read_committed"),
+            is_read_committed: choice(group::SHARE_ISOLATION_LEVEL) == Some("read_committed"),
             allows_renewal: flag(group::SHARE_RENEW_ACKNOWLEDGE_ENABLE, true),
-            offset_reset: text(group::SHARE_AUTO_OFFSET_RESET.name).and_then(OffsetReset::parse),
-            backoff_ms: match text(group::SHARE_RELEASE_BACKOFF_MODE.name) {
+            offset_reset: choice(group::SHARE_AUTO_OFFSET_RESET).and_then(OffsetReset::parse).unwrap_or_default(),
+            backoff_ms: match choice(group::SHARE_RELEASE_BACKOFF_MODE) {
                 Some("fixed") => (first_ms, first_ms),
-                Some("exponential") | None => (first_ms, max_ms),
-                Some(_) => (0, 0),
+                Some("exponential") => (first_ms, max_ms),
+                Some(_) | None => (0, 0),
             },
             dead_letter_topic: match text(DEAD_LETTER_TOPIC) {
                 Some("") => None,

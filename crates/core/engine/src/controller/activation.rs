@@ -8,8 +8,10 @@ use ottla_protocol::messages::AbortTransactionRecord;
 use super::Controller;
 use super::auto_replication::ClusterAge;
 use super::requests::{Batches, Origin, to_api_error};
+use crate::config::{BACKUP_REQUEST, ConfigMap, topic};
 use crate::interface::effect::Effects;
-use crate::metadata::{Image, MetadataCause};
+use crate::metadata::image::Broker;
+use crate::metadata::{ConfigResource, Image, MetadataCause};
 use crate::primitives::time::{Mono, Now};
 use crate::quorum::publisher::Publisher;
 use crate::quorum::raft::Raft;
@@ -47,6 +49,7 @@ impl Controller {
             self.initialize_auto_replication(ClusterAge::Existing);
         }
 
+        self.enable_default_backups();
         self.bootstrap_credentials();
         self.register_controller(&Self::registration_request(&self.config, incarnation_id));
         self.append_for_activation(committed, now, raft, effects)?;
@@ -61,6 +64,23 @@ impl Controller {
         self.append_for_activation(committed, now, raft, effects)?;
         self.wait_for_commit(base_offset, Origin::Controller(MetadataCause::Node), raft);
         Ok(())
+    }
+
+    /// Turns backups on by default, if the cluster has a store that tiering does not use (ADR 0052).
+    fn enable_default_backups(&mut self) {
+        let layers = self.layers();
+        let is_tiered = |overrides: &ConfigMap| {
+            overrides.get(topic::REMOTE_STORAGE_ENABLE.name).is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+        };
+
+        let is_due = self.config.remote_storage.is_enabled()
+            && !layers.cluster.contains_key(BACKUP_REQUEST)
+            && !layers.declares_tiering()
+            && !self.image.configs.iter().any(|(_, overrides)| is_tiered(overrides))
+            && self.image.brokers.values().all(Broker::runs_ottla);
+        if is_due {
+            self.set_config(ConfigResource::cluster(), BACKUP_REQUEST, Some("0".into()));
+        }
     }
 
     fn append_for_activation(

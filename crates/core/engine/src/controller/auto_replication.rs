@@ -13,9 +13,7 @@ use ottla_config::replication::SAFE_REPLICAS;
 use ottla_protocol::ids::NodeId;
 
 use super::Controller;
-use crate::config::{
-    ConfigValue, MIN_INSYNC_REPLICAS, RegistryConfig, SCHEMAS_AUTO_REPLICATION, broker, enables_auto_replication,
-};
+use crate::config::{ConfigValue, MIN_INSYNC_REPLICAS, RegistryConfig, SCHEMAS_AUTO_REPLICATION, broker};
 use crate::metadata::{ConfigResource, CoordinatorTopic, Partition};
 
 /// Whether a controller is writing the first records of its cluster.
@@ -48,10 +46,10 @@ impl Controller {
     /// Gives the cluster its [`AUTO_REPLICATION`], unless it has one. An existing cluster would start to move data, so
     /// it gets the config only from `server.properties`.
     pub(super) fn initialize_auto_replication(&mut self, age: ClusterAge) {
-        let properties = &self.config.properties;
-        let is_enabled = match properties.get(AUTO_REPLICATION) {
-            _ if self.layers().cluster.contains_key(AUTO_REPLICATION) => return,
-            Some(_) => enables_auto_replication(properties),
+        let layers = self.layers();
+        let is_enabled = match layers.own_auto_replication() {
+            _ if layers.cluster.contains_key(AUTO_REPLICATION) => return,
+            Some(is_enabled) => is_enabled,
             None if age == ClusterAge::New => true,
             None => return,
         };

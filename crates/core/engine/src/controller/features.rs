@@ -69,16 +69,4 @@ impl Controller {
             self.set_config(ConfigResource::cluster(), MIN_INSYNC_REPLICAS, value);
         }
     }
-
-    /// Returns the `server.properties` value and the cluster-level value of `min.insync.replicas` if they differ. The
-    /// cluster-level value takes precedence.
-    pub(crate) fn overridden_min_insync_replicas(&self) -> Option<(&str, &str)> {
-        let configured = self.config.properties.get(MIN_INSYNC_REPLICAS)?;
-        let effective = match self.image.configs.get(&ConfigResource::cluster()).get(MIN_INSYNC_REPLICAS) {
-            Some(value) => value,
-            None if self.layers().has_auto_replication() => "2 with three replicas, and otherwise 1",
-            None => return None,
-        };
-        (configured.trim() != effective).then_some((configured, effective))
-    }
 }

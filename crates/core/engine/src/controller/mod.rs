@@ -54,7 +54,7 @@ use alloc::vec::Vec;
 use ottla_access::quota::Throttler;
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::voters_record::Voter;
 use ottla_protocol::messages::{ConfigRecord, MetadataRecord};
 use ottla_storage_api::memory::MemoryPool;
@@ -86,6 +86,8 @@ struct Operation {
     /// The offset of the operation's first record.
     base_offset: Offset,
     now: Mono,
+    /// The same time by the wall clock.
+    wall: Timestamp,
     /// The finalized `kraft.version`. It is stored in Raft control records, which the controller's image does not
     /// replay.
     kraft_version: i16,

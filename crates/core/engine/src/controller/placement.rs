@@ -86,6 +86,7 @@ impl Controller {
             last_known_elr: Vec::new(),
             losses: Losses::default(),
             has_chosen_factor: false,
+            is_added: false,
         })
     }
 

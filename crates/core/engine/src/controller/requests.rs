@@ -108,6 +108,7 @@ impl Controller {
         let operation = Operation {
             base_offset: raft.log_end_offset(),
             now: now.mono,
+            wall: now.wall,
             kraft_version: committed.kraft_version,
             is_local: matches!(request.from, Requester::Broker(_)),
         };
@@ -266,7 +267,7 @@ impl Controller {
         let quota = self.mutation_quota(request, operation.now);
         match body {
             ControllerBody::CreateTopics(r) => self.create_topics(r, &request.cause, quota).into(),
-            ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),
+            ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, operation.wall, quota).into(),
             ControllerBody::CreatePartitions(r) => self.create_partitions(r, &request.cause, quota).into(),
             ControllerBody::CreateAcls(r) => self.create_acls(r, version, &request.cause).into(),
             ControllerBody::DeleteAcls(r) => self.delete_acls(r, version).into(),

@@ -5,7 +5,9 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_extension::tags::{AUTO_CREATED_TAG, DELETED_NAME_TAG};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Timestamp;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
@@ -15,15 +17,17 @@ use ottla_protocol::messages::create_topics_response::{
 };
 use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_protocol::messages::delete_topics_response::{DeletableTopicResult, DeleteTopicsResponse};
-use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
+use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord};
 
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
+use crate::config::Defaults;
 use crate::config::{ConfigMap, topic as topic_keys};
 use crate::describe::topic_entries;
-use crate::metadata::{InternalTopic, MetadataCause, ResourceType, names};
+use crate::metadata::image::{Topic, topic_record};
+use crate::metadata::{ConfigResource, InternalTopic, MetadataCause, ResourceType, names};
 
 /// A topic that has passed validation.
 struct NewTopic {
@@ -31,6 +35,7 @@ struct NewTopic {
     id: TopicId,
     overrides: ConfigMap,
     partitions: NewPartitions,
+    is_auto_created: bool,
 }
 
 /// The partitions of a new topic, or those that are added to one.
@@ -120,7 +125,8 @@ impl Controller {
 
         let to_id = |random| super::restored_topics::new_topic_id(random, topic, &overrides);
         let id = to_id(self.ids.next(|random| self.image.topics.by_id(to_id(random)).is_some()));
-        Ok(NewTopic { name: topic.name.clone(), id, overrides, partitions })
+        let is_auto_created = AUTO_CREATED_TAG.is_in(&topic.unknown_tagged_fields);
+        Ok(NewTopic { name: topic.name.clone(), id, overrides, partitions, is_auto_created })
     }
 
     fn check_name(&self, topic: &CreatableTopic, is_validation: bool) -> Result<(), ApiError> {
@@ -306,7 +312,7 @@ impl Controller {
     }
 
     fn write_topic(&mut self, new: NewTopic, load: &mut LogDirLoad) {
-        self.emit(TopicRecord { name: new.name.clone(), topic_id: new.id, ..Default::default() });
+        self.emit(topic_record(new.name.clone(), new.id, new.is_auto_created));
         for (key, value) in new.overrides {
             self.emit(ConfigRecord {
                 resource_type: ResourceType::Topic.code(),
@@ -327,6 +333,7 @@ impl Controller {
                 self.new_partition(replicas, load).expect("a validated assignment has an active replica");
             partition.leader_epoch = new.leader_epoch;
             partition.has_chosen_factor = new.has_chosen_factor;
+            partition.is_added = first > 0;
             self.emit(partition.to_record(topic, id));
         }
     }
@@ -336,6 +343,7 @@ impl Controller {
         &mut self,
         request: &DeleteTopicsRequest,
         version: i16,
+        now: Timestamp,
         mut quota: Option<MutationQuota>,
     ) -> DeleteTopicsResponse {
         let by_name = |name: &String| DeleteTopicState { name: Some(name.clone()), ..Default::default() };
@@ -347,7 +355,7 @@ impl Controller {
             let outcome = if is_repeated {
                 Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name or id."))
             } else {
-                self.check_delete(&state, version).and_then(|id| self.delete(id, quota.as_mut()))
+                self.check_delete(&state, version).and_then(|id| self.delete(id, now, quota.as_mut()))
             };
             responses.push(match outcome {
                 Ok(result) => result,
@@ -430,13 +438,33 @@ impl Controller {
         }
     }
 
-    fn delete(&mut self, id: TopicId, quota: Option<&mut MutationQuota>) -> Result<DeletableTopicResult, ApiError> {
+    fn delete(
+        &mut self,
+        id: TopicId,
+        now: Timestamp,
+        quota: Option<&mut MutationQuota>,
+    ) -> Result<DeletableTopicResult, ApiError> {
         let topic = self.image.topics.by_id(id).ok_or(ErrorCode::UnknownTopicId)?;
         let name = topic.name.to_string();
         let partitions = topic.partitions.len();
+
+        let mut record = RemoveTopicRecord { topic_id: id, ..Default::default() };
+        if self.reserves_name(topic) {
+            DELETED_NAME_TAG.write(&(now, name.clone()), &mut record.unknown_tagged_fields);
+        }
+
         self.charge(quota, &name, partitions)?;
-        self.emit(RemoveTopicRecord { topic_id: id, ..Default::default() });
+        self.emit(record);
         Ok(DeletableTopicResult { name: Some(name), topic_id: id, ..Default::default() })
+    }
+
+    /// Returns whether a running client must not bring this topic back after its deletion, because it would lack what
+    /// someone has chosen. Tests delete their topics in order to start over.
+    fn reserves_name(&self, topic: &Topic) -> bool {
+        let is_chosen = !topic.is_auto_created
+            || topic.original_partition_count().is_some()
+            || !self.image.configs.get(&ConfigResource::topic(&topic.name)).is_empty();
+        is_chosen && self.config.defaults == Defaults::Ottla && !self.config.is_temporary
     }
 }
 

@@ -127,7 +127,7 @@ fn synonyms(key: &ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Sourc
     let default = values.pop_if(|layer| layer.source == Source::Default);
     match key.synonyms.first() {
         Some(synonym) => {
-            let property = broker::find(synonym.name).and_then(|property| property.default);
+            let property = broker::find(synonym.name).and_then(|property| layers.defaults().of(property));
             values.extend(property.map(|value| LayerValue {
                 name: synonym.name.to_string(),
                 value: value.to_string(),

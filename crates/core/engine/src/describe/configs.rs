@@ -20,8 +20,8 @@ use super::View;
 use super::config_entries::{ConfigEntry, entry, listener_entry, logger_entry, topic_entries};
 use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
 use crate::config::{
-    BALANCER_MODE, CLIENT_METRICS, ConfigKey, ConfigMap, DEFAULT_REPLICATION_FACTOR, GROUP, Layers, Source, UpdateMode,
-    broker, topic, unprefixed,
+    BACKUP_INTERVAL, BALANCER_MODE, CLIENT_METRICS, ConfigKey, ConfigMap, DEFAULT_REPLICATION_FACTOR, Defaults, GROUP,
+    Layers, Source, UpdateMode, broker, topic, unprefixed,
 };
 use crate::interface::event::Loggers;
 use crate::metadata::image::{ConfigResource, ResourceType};
@@ -114,6 +114,11 @@ fn entries(
         {
             entry.value = Some(value);
         }
+        if entry.name == BACKUP_INTERVAL
+            && let Some(interval_ms) = below.default_backup_interval_ms(view.config.remote_storage.is_enabled())
+        {
+            entry.replace_default(interval_ms.to_string());
+        }
         if resource.kind == ResourceType::Group
             && let Some(value) = share_settings::derived_default(&entry.name, &resource.name, view.config, view.image)
         {
@@ -143,7 +148,9 @@ fn default_replication_factor(view: View<'_>) -> usize {
 fn derived_default(view: View<'_>, name: &str) -> Option<String> {
     match name {
         DEFAULT_REPLICATION_FACTOR => Some(default_replication_factor(view).to_string()),
-        BALANCER_MODE => layers(view.image, view.config).has_auto_replication().then(|| "on".into()),
+        BALANCER_MODE if view.config.defaults == Defaults::Ottla => {
+            layers(view.image, view.config).has_auto_replication().then(|| "on".into())
+        }
         _ => view.config.memory.derived_default(name).map(|bytes| bytes.to_string()),
     }
 }

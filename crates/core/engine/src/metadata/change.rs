@@ -88,6 +88,13 @@ pub enum Change {
         /// The topic's logs on this node.
         logs: Vec<LogId>,
     },
+    /// A topic has gained partitions.
+    TopicGrown {
+        /// The topic's id.
+        topic_id: TopicId,
+        /// The number of partitions that it had before.
+        old_count: u32,
+    },
     /// A broker registered, was fenced or unfenced, entered controlled shutdown, or was unregistered.
     BrokerChanged(NodeId),
     /// A topic's overrides changed, which may change its effective configuration.

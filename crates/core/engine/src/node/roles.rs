@@ -10,6 +10,7 @@ use ottla_storage_api::memory::PoolLimits;
 
 use super::{Io, Node, RunState, envelope};
 use crate::api::ApiError;
+use crate::config::Overridden;
 use crate::controller::Controller;
 use crate::interface::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::interface::effect::{Deferred, Effect, Response};
@@ -265,6 +266,7 @@ impl Node {
                 self.check_cluster_listeners(io)?;
                 self.check_cluster_defaults()?;
                 self.check_configured_voters(io);
+                self.report_overridden_properties(io);
                 self.broker.on_caught_up();
 
                 if !self.static_config.is_broker {
@@ -389,12 +391,6 @@ impl Node {
             .activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects)
             .map_err(|error| Fatal(alloc::format!("cannot activate the controller: {error}")))?;
 
-        if let Some((configured, effective)) = controller.overridden_min_insync_replicas() {
-            let configured = configured.into();
-            let effective = effective.into();
-            self.report(MetadataEventKind::MinInsyncReplicasOverridden { configured, effective }, io);
-        }
-
         self.controller = Some(controller);
 
         // If the previous controller's process died, any broker in that process died with it. Probe that broker to
@@ -459,6 +455,13 @@ impl Node {
         self.is_barred = self.is_barred_controller();
         self.broker.configure_rates(&self.config);
         self.limit_memory_pool();
+    }
+
+    fn report_overridden_properties(&mut self, io: &mut Io<'_>) {
+        let overridden = metadata::layers(self.metadata.image(), &self.static_config).overridden();
+        for Overridden { key, configured, effective } in overridden {
+            self.report(MetadataEventKind::ConfigOverridden { key, configured, effective }, io);
+        }
     }
 
     fn limit_memory_pool(&self) {

@@ -47,9 +47,15 @@ impl Replica {
         done: &mut impl Extend<Completion>,
         effects: &mut Effects,
     ) {
+        let acks = self.effective_acks(acks);
         if let Err(error) = self.try_append(append.into(), acks, waiter, now, done, effects) {
             done.extend([Completion { waiter, outcome: Err(error) }]);
         }
+    }
+
+    /// Unless flushes are off, there is only one kind of acknowledgement (ADR 0043).
+    fn effective_acks(&self, requested: Acks) -> Acks {
+        if requested == Acks::Leader && self.config.log.has_durable_acks() { Acks::All } else { requested }
     }
 
     fn try_append(
@@ -98,18 +104,11 @@ impl Replica {
         match self.write(batch, &check, state, waiter.cause(), now, effects)? {
             SequenceCheck::New => {
                 self.verifications.on_appended(&summary, &check);
-                if acks != Acks::All {
-                    self.unawaited_end = self.next_offset();
-                }
 
                 let log_append_time =
                     (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
                 let acked = Acked { base_offset, log_append_time, is_duplicate: false };
-                if acks != Acks::All && self.is_pacing(now.mono) {
-                    self.waiters.pace(self.next_offset(), waiter, acked);
-                } else {
-                    self.waiters.wait(self.next_offset(), acks, waiter, Ok(acked));
-                }
+                self.waiters.wait(self.next_offset(), acks, waiter, Ok(acked));
             }
             SequenceCheck::Duplicate { base_offset, timestamp } => {
                 let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
@@ -228,7 +227,7 @@ impl Replica {
 
         let needs_flush = self.flusher.delays_ack(append.end, &self.config.log);
         let size_bytes = report.size_bytes;
-        self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes, needs_flush, written_at: now.mono });
+        self.watermarks.on_written(WrittenAppend { end: append.end, size_bytes, needs_flush });
         self.flush_if_due(now, effects);
 
         let cause = Cause::Event(self.last_append_event);

@@ -24,7 +24,7 @@
 //! 1. *Assigned* (below `next_offset`): its append is in flight.
 //! 2. *Written* (below `log_end_offset`).
 //! 3. *Ackable* (below `ackable_offset`): written, and flushed if `flush.messages` or `flush.ms` require it. This
-//!    satisfies `acks=1`.
+//!    satisfies `acks=1` only if flushes are off.
 //! 4. *Committable* (below `committable_offset`): flushed, unless `ottla.flush.before.ack` is off. A follower reports
 //!    only this offset to its leader.
 //! 5. *Committed* (below `high_watermark`): every in-sync replica had the record while the ISR satisfied
@@ -45,7 +45,6 @@ mod log_start;
 mod losses;
 mod omissions;
 mod opening;
-mod pacing;
 mod parked_reads;
 mod progress;
 mod purge;
@@ -144,10 +143,6 @@ pub(crate) struct Replica {
     flusher: Flusher,
     watermarks: Watermarks,
     waiters: Waiters,
-    /// The end of the latest append whose producer does not wait for the commit.
-    unawaited_end: Offset,
-    /// See [`pacing`].
-    paced_until: Mono,
     verifications: Verifications,
     losses: LossState,
     tier: Tier,
@@ -183,8 +178,6 @@ impl Replica {
             flusher: Flusher::default(),
             watermarks: Watermarks::default(),
             waiters: Waiters::default(),
-            unawaited_end: Offset::ZERO,
-            paced_until: Mono::default(),
             verifications: Verifications::default(),
             losses: LossState::new(hosted.losses.clone()),
             tier: Tier::default(),

@@ -53,10 +53,6 @@ impl Replica {
         self.watermarks.advance_ackable(self.flusher.flushed_offset());
         let advance = self.advance_high_watermark(cause, now, effects, events);
         self.check_invariants(done, events);
-
-        if !self.is_pacing(now.mono) {
-            self.waiters.end_pacing();
-        }
         self.acknowledge(done);
         advance
     }
@@ -65,13 +61,6 @@ impl Replica {
     pub(super) fn committable_offset(&self) -> Offset {
         let ackable_offset = self.watermarks.ackable_offset();
         if self.flusher.is_behind() { ackable_offset.min(self.flusher.flushed_offset()) } else { ackable_offset }
-    }
-
-    /// Returns the end of the records that a partition's only replica has acknowledged, if some still wait for a flush.
-    pub(crate) fn end_of_unflushed_acks(&self) -> Option<Offset> {
-        let end = self.unawaited_end.min(self.watermarks.ackable_offset());
-        let is_sole_leader = self.is_online() && self.is_leader() && !self.has_followers();
-        (is_sole_leader && end > self.committable_offset()).then_some(end)
     }
 
     /// Returns whether an append must be flushed before it is committed (ADR 0043).
@@ -136,8 +125,6 @@ impl Replica {
         let limit = self.replicated_end(now).min(committable_offset);
         let Some(visible_bytes) = self.watermarks.commit(limit) else { return Advance::default() };
 
-        self.check_backlog(now.mono);
-
         let to = self.high_watermark();
         let part = self.name.clone();
         let seq = events.report(cause, || EventKind::HighWatermarkAdvanced { part, from, to });
@@ -175,8 +162,14 @@ impl Replica {
     }
 
     /// Completes the waiters whose `acks` condition is satisfied.
+    ///
+    /// A write with `acks=0` gets no response, but occupies its connection until it completes. While commits are
+    /// possible, it waits for its own, so that a producer cannot outrun followers that flush before each fetch.
     pub(super) fn acknowledge(&mut self, done: &mut impl Extend<Completion>) {
-        self.waiters.complete(&self.watermarks, done);
+        let awaits_commit = self.config.log.has_durable_acks() && self.has_min_isr() && !self.is_isolated();
+        let committed_end = self.high_watermark();
+        let leader_end = if awaits_commit { committed_end } else { self.watermarks.ackable_offset() };
+        self.waiters.complete(leader_end, committed_end, done);
     }
 
     /// Returns the `flush.ms` deadline, or `None` if everything is flushed, a flush is in flight, or `flush.ms` is not

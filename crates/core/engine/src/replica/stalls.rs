@@ -107,6 +107,7 @@ impl Replica {
         }
         if self.is_isolated() {
             self.waiters.fail_replicating_producers(ErrorCode::NotLeaderOrFollower, done);
+            self.acknowledge(done);
         }
     }
 

@@ -1,5 +1,7 @@
 //! Applications that cannot log in, or lack a permission.
 
+use std::sync::Arc;
+
 use ottla_access::acl::{WILDCARD, WILDCARD_PRINCIPAL};
 use ottla_extension::access::ACCESS_HOLD;
 use ottla_protocol::ids::NodeId;
@@ -7,6 +9,7 @@ use ottla_text::abbreviate;
 use ottla_text::shell::Command;
 
 use super::clients::Clients;
+use super::names::name_nodes;
 use crate::component::Component;
 use crate::finding::Finding;
 use crate::impact::Impact;
@@ -63,6 +66,39 @@ impl Finding for AccessOnHold {
 
     fn disrupts(&self) -> Vec<Component> {
         vec![Component::Access]
+    }
+}
+
+pub(crate) struct OpenListeners {
+    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) listeners: Vec<Arc<str>>,
+    pub(crate) serves_everyone: bool,
+}
+
+impl Finding for OpenListeners {
+    const TITLE: &str = "Open cluster";
+    const SEVERITY: Severity = Severity::Notice;
+    const DOCS: &str = "Other machines can reach a listener that has no authentication. It serves only [trusted \
+        networks](../reference/security.md#trusted-networks), but everyone in those.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&self.nodes)
+    }
+
+    fn sentence(&self) -> String {
+        let who = if self.serves_everyone { "anyone" } else { "anyone in a private or trusted network" };
+        let listeners = abbreviate(&self.listeners);
+        format!(
+            "The cluster is open: {who} can use {} without a login, through {listeners}.",
+            name_nodes("node", &self.nodes)
+        )
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise(
+            "Unless you trust everyone who can connect, require a login, as `ottla docs operate/security` describes, \
+             or listen only on localhost.",
+        )
     }
 }
 

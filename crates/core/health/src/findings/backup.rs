@@ -120,6 +120,38 @@ impl Finding for TieringFailing {
     }
 }
 
+pub(crate) struct NoBackup {
+    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) has_store: bool,
+}
+
+impl Finding for NoBackup {
+    const TITLE: &str = "No backup";
+    const SEVERITY: Severity = Severity::Notice;
+    const DOCS: &str = "The cluster has records, but no [backup](../operate/backup.md), and nobody has set \
+        `ottla.backup.interval.ms` to 0. Replicas do not protect against a deletion. A temporary node is not reported.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        Subject::nodes(&self.nodes)
+    }
+
+    fn sentence(&self) -> String {
+        "The cluster has records but no backup, so a deleted topic cannot be restored.".to_owned()
+    }
+
+    fn remedy(&self) -> Remedy {
+        let set =
+            |value: &str| Command::new("config set").flag("--cluster").arg(format!("ottla.backup.interval.ms={value}"));
+
+        let remedy = if self.has_store {
+            Remedy::run("Back up to the store that tiering uses:", set("5m"))
+        } else {
+            Remedy::advise("Restart each node with ottla.remote.storage.url set to a bucket or a shared directory.")
+        };
+        remedy.then_run("Or, if the records need no backup, say so:", set("0"))
+    }
+}
+
 pub(crate) struct BackupOverdue {
     /// The broker that reports it. Brokers can give different reasons.
     pub(crate) node: NodeId,

@@ -79,7 +79,7 @@ impl Finding for BlockedPartitions {
 
     fn sentence(&self) -> String {
         format!(
-            "Writes with acks=all to {} time out, because they wait for {}.",
+            "Writes to {} time out, because they wait for {}.",
             name_partitions(&self.partitions),
             name_nodes("broker", &self.missing)
         )
@@ -112,7 +112,7 @@ impl Finding for UnderMinIsr {
     const TITLE: &str = "Writes rejected";
     const SEVERITY: Severity = Severity::Failing;
     const DOCS: &str = "A partition's ISR is smaller than both `min.insync.replicas` and its replication factor, \
-        so it rejects `acks=all` writes with NOT_ENOUGH_REPLICAS. Lowering the topic's `min.insync.replicas` accepts \
+        so it rejects writes with NOT_ENOUGH_REPLICAS. Lowering the topic's `min.insync.replicas` accepts \
         them again, with a weaker guarantee.";
     const LESSON: Option<&str> = Some("explore/run/min-insync");
 
@@ -121,7 +121,7 @@ impl Finding for UnderMinIsr {
     }
 
     fn sentence(&self) -> String {
-        format!("Too few replicas are in sync for acks=all writes to {}.", name_partitions(&self.partitions))
+        format!("Too few replicas are in sync for writes to {}.", name_partitions(&self.partitions))
     }
 
     fn remedy(&self) -> Remedy {

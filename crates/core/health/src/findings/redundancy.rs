@@ -90,7 +90,7 @@ impl Finding for MinIsrTooHigh {
     const TITLE: &str = "Every replica required";
     const SEVERITY: Severity = Severity::Notice;
     const DOCS: &str = "A topic has three or more replicas, but its `min.insync.replicas` requires all of them. Any \
-        restart then interrupts its `acks=all` writes. Adding a replica is the alternative that keeps the guarantee.";
+        restart then interrupts its writes. Adding a replica is the alternative that keeps the guarantee.";
     const LESSON: Option<&str> = Some("explore/run/min-insync");
 
     fn subjects(&self) -> Vec<Subject> {

@@ -40,7 +40,7 @@ pub(crate) struct Acks0 {
 impl Finding for Acks0 {
     const TITLE: &str = "acks=0";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A producer does not wait for acknowledgements.";
+    const DOCS: &str = "A producer does not wait for acknowledgements, which is the default of kafka-go's `Writer`.";
     const LESSON: Option<&str> = Some(LEADER_CRASH);
 
     fn subjects(&self) -> Vec<Subject> {
@@ -63,7 +63,8 @@ pub(crate) struct Acks1 {
 impl Finding for Acks1 {
     const TITLE: &str = "acks=1";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A producer waits only for the leader.";
+    const DOCS: &str = "A producer waits only for the leader, because its topic's [flushes are \
+        off](../concepts/durability.md#turn-flushes-off).";
     const LESSON: Option<&str> = Some(LEADER_CRASH);
 
     fn subjects(&self) -> Vec<Subject> {
@@ -89,7 +90,7 @@ pub(crate) struct NotIdempotent {
 impl Finding for NotIdempotent {
     const TITLE: &str = "Not idempotent";
     const SEVERITY: Severity = Severity::Notice;
-    const DOCS: &str = "A producer has `acks=all`, but no producer id.";
+    const DOCS: &str = "A producer waits for acknowledgements, but has no producer id.";
     const LESSON: Option<&str> = Some("learn/exactly-once#a-retry-after-a-lost-ack");
 
     fn subjects(&self) -> Vec<Subject> {
@@ -101,7 +102,7 @@ impl Finding for NotIdempotent {
     }
 
     fn remedy(&self) -> Remedy {
-        Remedy::advise("Set enable.idempotence=true.")
+        Remedy::advise("Set enable.idempotence=true, which needs acks=all.")
     }
 }
 

@@ -31,19 +31,26 @@ pub fn of_cluster(snapshot: &Snapshot) -> Vec<Problem> {
     problems
 }
 
-/// Returns the problems that keep applications from working. `clients` are [merged](ottla_usage::merge()).
+/// Returns the problems that keep applications from working, or from knowing whether they do. `clients` are
+/// [merged](ottla_usage::merge()).
 #[must_use]
 pub fn of_failing_clients(clients: &[Client], failed_logins: &[FailedLogin]) -> Vec<Problem> {
+    let mut problems = of_failures(clients, failed_logins);
+    settings::check_unacknowledged(clients, &mut problems);
+    problems
+}
+
+fn of_failures(clients: &[Client], failed_logins: &[FailedLogin]) -> Vec<Problem> {
     let mut problems = Vec::new();
     failures::check_logins(failed_logins, &mut problems);
     failures::check(clients, &mut problems);
     problems
 }
 
-/// Like [`of_failing_clients`], and adds the notices about risky settings.
+/// Like [`of_failing_clients`], with the notices about all risky settings.
 #[must_use]
 pub fn of_clients(clients: &[Client], failed_logins: &[FailedLogin]) -> Vec<Problem> {
-    let mut problems = of_failing_clients(clients, failed_logins);
+    let mut problems = of_failures(clients, failed_logins);
     settings::check(clients, &mut problems);
     problems
 }

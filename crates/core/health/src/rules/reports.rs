@@ -11,9 +11,9 @@ use ottla_extension::problem::{
 use ottla_protocol::ids::{NodeId, PartitionName, Timestamp};
 
 use super::groups::of_stuck_groups;
-use crate::findings::access::AccessOnHold;
+use crate::findings::access::{AccessOnHold, OpenListeners};
 use crate::findings::backup::{
-    BackupOverdue, IncompleteDeletedTopics, RemoteStorageFailing, RemoteStorageReadOnly, TieringFailing,
+    BackupOverdue, IncompleteDeletedTopics, NoBackup, RemoteStorageFailing, RemoteStorageReadOnly, TieringFailing,
     UnfinishedRestores,
 };
 use crate::findings::disks::{FullDisks, StrayLogs};
@@ -92,6 +92,10 @@ impl<'a> Reports<'a> {
             NodeProblem::AccessOnHold => {
                 Problem::new(AccessOnHold { nodes: self.all_reporters_if_first(node, report)? })
             }
+            NodeProblem::Open { listeners, serves_everyone } => {
+                let nodes = self.all_reporters_if_first(node, report)?;
+                Problem::new(OpenListeners { nodes, listeners, serves_everyone })
+            }
             NodeProblem::Stall(stall) => self.judge_stall(node, stall),
             NodeProblem::LogDirFull(path) => {
                 let usage = self.snapshot.volume_usage(node, &path).cloned();
@@ -148,6 +152,9 @@ impl<'a> Reports<'a> {
             }
             NodeProblem::RemoteStorageReadOnly => {
                 Problem::new(RemoteStorageReadOnly { nodes: self.all_reporters_if_first(node, report)? })
+            }
+            NodeProblem::NoBackup { has_store } => {
+                Problem::new(NoBackup { nodes: self.all_reporters_if_first(node, report)?, has_store })
             }
             NodeProblem::BackupOverdue(BackupProblem { reason, awaited }) => {
                 Problem::new(BackupOverdue { node, reason, awaited })

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_usage::{Client, ProducedTopic};
 
+use super::failures::FAILURE_WINDOW_MS;
 use crate::findings::clients::Clients;
 use crate::findings::settings::{
     Acks0, Acks1, NotIdempotent, OldLibrary, ReadUncommitted, SmallBatches, Throttled, Uncompressed, UnknownLibrary,
@@ -40,18 +41,29 @@ pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
     }
 }
 
+/// Finds the clients that have lately written with `acks=0`.
+pub(super) fn check_unacknowledged(clients: &[Client], problems: &mut Vec<Problem>) {
+    for client in clients {
+        let mut recent =
+            client.produces.iter().filter(|it| it.last_used_ms >= client.reported_at_ms - FAILURE_WINDOW_MS);
+        if recent.any(ProducedTopic::is_unacknowledged) {
+            problems.push(Problem::new(Acks0 { clients: Clients::only(client) }));
+        }
+    }
+}
+
 fn check_writes(client: &Client, problems: &mut Vec<Problem>) {
     let last_write_ms = client.produces.iter().map(|writes| writes.last_used_ms).max().unwrap_or_default();
     let recent =
         Vec::from_iter(client.produces.iter().filter(|it| it.last_used_ms >= last_write_ms - WRITES_WINDOW_MS));
 
-    if recent.iter().any(|writes| writes.acks.contains("0")) {
+    if recent.iter().any(|writes| writes.is_unacknowledged()) {
         problems.push(Problem::new(Acks0 { clients: Clients::only(client) }));
     }
-    if recent.iter().any(|writes| writes.acks.contains("1")) {
+    if recent.iter().any(|writes| writes.has_leader_only_acks) {
         problems.push(Problem::new(Acks1 { clients: Clients::only(client) }));
     }
-    if recent.iter().any(|writes| !writes.is_idempotent && writes.acks.iter().all(|acks| acks == "all")) {
+    if recent.iter().any(|writes| !writes.is_idempotent && !writes.is_unacknowledged()) {
         problems.push(Problem::new(NotIdempotent { clients: Clients::only(client) }));
     }
     if recent.iter().any(|writes| has_small_batches(writes)) {

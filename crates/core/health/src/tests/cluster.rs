@@ -367,7 +367,7 @@ fn without_a_controller_the_failing_partitions_are_named_and_no_stale_isr_is_a_f
         cluster.0.quorum = Quorum::Leaderless;
 
         let health = cluster.health();
-        let records = "Applications cannot read or write orders-1, and cannot write to orders-0 with acks=all.";
+        let records = "Applications cannot read or write orders-1, and cannot write to orders-0.";
         assert_eq!(health.impact, [records, "Topics, configs, users and ACLs cannot be changed."]);
         assert_eq!(health.problems[0].kind, Kind::NoController);
         assert!(health.problems[0].remedy.to_string().contains("nodes 2 and 3"));
@@ -383,7 +383,7 @@ fn without_a_controller_the_failing_partitions_are_named_and_no_stale_isr_is_a_f
 fn writes_that_have_stopped_are_not_called_at_risk() {
     let cluster = orders().isr(&[1, 2]).partition("orders", &[1, 2, 3], 2).isr(&[1]);
     assert!(!cluster.kinds().contains(&Kind::AtMinIsr));
-    assert_eq!(cluster.health().impact, ["Applications cannot write to orders-1 with acks=all."]);
+    assert_eq!(cluster.health().impact, ["Applications cannot write to orders-1."]);
 
     let failing_over = orders().kill(3).liveness(2, Liveness::Unresponsive);
     assert!(!failing_over.kinds().contains(&Kind::AtMinIsr));

@@ -91,6 +91,12 @@ pub struct LogConfig {
 }
 
 impl LogConfig {
+    /// Returns whether every acknowledgement waits for the commit, even with `acks=1` (ADR 0043).
+    #[must_use]
+    pub fn has_durable_acks(&self) -> bool {
+        self.flush_scope == FlushScope::Everything
+    }
+
     /// Returns whether appends are usually flushed soon, so that it pays to share their flushes among logs.
     #[must_use]
     pub fn is_flushed_often(&self) -> bool {

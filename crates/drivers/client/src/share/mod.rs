@@ -42,7 +42,8 @@ use crate::transport::{ConnectionError, Connector};
 /// # }
 /// ```
 ///
-/// A new group starts at the end of each partition, unless the group's config `share.auto.offset.reset` says otherwise.
+/// The group's config `share.auto.offset.reset` says where a new group starts: by default at the first record in Ottla,
+/// and at the end in Apache Kafka.
 ///
 /// # Acknowledgements
 ///

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use ottla_access::Principal;
 use ottla_access::quota::TokenBucket;
+use ottla_access::{Principal, TrustedNetworks};
 use ottla_engine::Mono;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{ConnectionLimits, NodeConfig};
@@ -68,6 +68,10 @@ impl AcceptRate {
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener: Arc<str>, socket: TcpListener) {
+    if socket.local_addr().is_ok_and(|address| !address.ip().is_loopback()) {
+        net.reachable_listeners.lock().insert(Arc::clone(&listener));
+    }
+
     let mut warned_at = None::<Instant>;
     let mut accepted = 0_u64;
     loop {
@@ -143,6 +147,11 @@ fn spawn_connection(
     };
 
     let name: Arc<str> = Arc::from(address.to_string());
+    if !settings.admits(&net.security.listener(listener), address.ip(), local_address.ip()) {
+        net.closed_connections.record(net.clock.mono(), &name, TrustedNetworks::REFUSAL);
+        return Ok(());
+    }
+
     let origin = |connection| Origin {
         connection,
         listener: Arc::clone(listener),

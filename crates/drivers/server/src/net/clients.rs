@@ -12,6 +12,7 @@ use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use ottla_engine::metadata::topic_config;
 use ottla_protocol::records::TimestampType;
+use ottla_storage_api::log::LogConfig;
 use ottla_usage::{Catalog, Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -158,12 +159,21 @@ impl Catalog for Topics<'_> {
     }
 
     fn retention_ms(&self, topic: &str) -> Option<i64> {
-        let log =
-            self.driver.with_image(|image| Some(topic_config(image, self.config, image.topics.by_name(topic)?).log))?;
+        let log = self.log_config(topic)?;
         if !log.cleanup_policy.delete || log.timestamp_type == TimestampType::LogAppendTime {
             return None;
         }
         log.retention_ms
+    }
+
+    fn has_leader_only_acks(&self, topic: &str) -> bool {
+        self.log_config(topic).is_some_and(|log| !log.has_durable_acks())
+    }
+}
+
+impl Topics<'_> {
+    fn log_config(&self, topic: &str) -> Option<Arc<LogConfig>> {
+        self.driver.with_image(|image| Some(topic_config(image, self.config, image.topics.by_name(topic)?).log))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Rate-limited logging of connections that the node closes because of an error, a stall or a per-IP limit or quota.
+//! Rate-limited logging of connections that the node closes because of an error, a stall or their address.
 
 use std::hash::RandomState;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -21,6 +21,7 @@ mod traffic_history;
 mod transport;
 mod writer;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -34,6 +35,7 @@ use ottla_engine::memory::BudgetReport;
 use ottla_runtime::connection::Admission;
 use ottla_storage_api::memory::StateKind;
 use ottla_usage::TrackerStats;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
@@ -97,6 +99,8 @@ pub struct Net {
     events: Arc<EventLog>,
     semaphores: Semaphores,
     security: Arc<Security>,
+    /// The Kafka listeners that other machines can reach.
+    reachable_listeners: Mutex<BTreeSet<Arc<str>>>,
     accept_rate: AcceptRate,
     injector: Option<Injector>,
     pub(crate) traffic_history: Arc<TrafficHistory>,
@@ -191,6 +195,7 @@ impl Net {
             request_stats: Arc::default(),
             semaphores: Semaphores::default(),
             security,
+            reachable_listeners: Mutex::default(),
             accept_rate: AcceptRate::of(config),
             injector: faults.map(|faults| Injector::new(faults, config.node_id, clock)),
             traffic_history: Arc::default(),

@@ -34,6 +34,7 @@ impl Net {
         problems.iter_mut().for_each(resolve_path);
         problems.extend(self.volumes.problems(&problems));
         problems.extend(self.stuck_groups.problems());
+        problems.extend(self.open_listeners());
 
         let pool = self.driver.storage().memory_pool();
         problems.extend(self.budgets().into_iter().filter_map(|report| report.into_problem(pool)));
@@ -52,6 +53,14 @@ impl Net {
             }
         }
         problems
+    }
+
+    fn open_listeners(&self) -> Option<NodeProblem> {
+        let mut listeners = Vec::from_iter(self.reachable_listeners.lock().iter().cloned());
+        listeners.retain(|name| !self.security.listener(name).requires_authentication());
+
+        let serves_everyone = self.security.settings().config.security.trusted_networks.has_everyone();
+        (!listeners.is_empty()).then_some(NodeProblem::Open { listeners, serves_everyone })
     }
 }
 

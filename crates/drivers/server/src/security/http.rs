@@ -114,6 +114,12 @@ impl HttpPort {
         self.listener().requires_authentication()
     }
 
+    /// See [`Settings::admits`].
+    pub(crate) fn admits(&self, peer: IpAddr, local: IpAddr) -> bool {
+        let listener = self.listener();
+        self.settings.borrow().admits(&listener, peer, local)
+    }
+
     /// Returns whether users log in with a password or a token.
     pub(crate) fn has_logins(&self) -> bool {
         self.listener().logins.is_some()

@@ -106,7 +106,7 @@ impl ListenerSecurity {
         (attempt.map_or_else(|| ServerSession::new(mechanism), |attempt| attempt.session), step)
     }
 
-    pub(super) fn requires_authentication(&self) -> bool {
+    pub(crate) fn requires_authentication(&self) -> bool {
         self.spec.protocol.uses_sasl() || self.requires_certificate()
     }
 

@@ -86,6 +86,11 @@ impl Settings {
         self.listeners.iter().chain(&self.http).chain(&self.registry)
     }
 
+    /// Returns whether `port` serves a connection from `peer` to the address `local`.
+    pub(crate) fn admits(&self, port: &ListenerSecurity, peer: IpAddr, local: IpAddr) -> bool {
+        port.requires_authentication() || self.config.security.trusted_networks.admits(peer, local)
+    }
+
     /// Returns whether the node has an authorizer, or authenticates the clients of a broker listener.
     pub(super) fn is_secured(&self) -> bool {
         let mut listeners = self.config.listeners.iter().zip(&self.listeners);

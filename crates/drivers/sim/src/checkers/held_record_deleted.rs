@@ -1,8 +1,10 @@
 //! Detects `held-record-deleted`: retention deleted a record that a group, which the topic names in
-//! `ottla.retention.hold.groups`, had not read (ADR 0048).
+//! `ottla.retention.hold.groups`, had not committed or finished (ADR 0048).
 //!
 //! That holds on every replica, unless DeleteRecords covered the record, or a broker has deleted it while its disk was
 //! nearly full.
+
+use std::ops::Range;
 
 use super::Anomaly;
 use super::retention_overreach::{acknowledged, deleted_up_to};
@@ -32,9 +34,10 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
         }
 
         for group in expiration.groups.iter() {
-            let position = highest_position(history, group, expiration);
+            let passed = passed_offsets(history, group, expiration);
             for (offset, record) in records.range(start_offset..expiration.start_offset) {
-                let is_unread = *offset >= position && !is_passed_unseen(history, group, log, *offset);
+                let is_passed = passed.iter().any(|offsets| offsets.contains(offset));
+                let is_unread = !is_passed && !is_passed_unseen(history, group, log, *offset);
                 let is_wrong = history.is_unexcused(NAME, is_unread, Excuse::DroppedFsync, |it| {
                     it.is_invalidated(tp, *offset, record.at)
                 });
@@ -52,23 +55,38 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
     None
 }
 
-/// Returns an offset that the group's stored position cannot have passed by the time of `expiration`, except over
-/// offsets without a record. For a share group, which can give up a record by itself, that is the end of its deliveries.
-fn highest_position(history: &History, group: &str, expiration: &HeldExpiration) -> i64 {
-    let earlier = history.operations.iter().filter(|op| op.invoked <= expiration.at && op.outcome != Outcome::Fail);
-    let positions = earlier.filter_map(|op| match &op.kind {
-        OpKind::Commit { group: committer, tp, offset } if **committer == *group && tp.may_equal(&expiration.tp) => {
-            Some(*offset)
-        }
-        OpKind::Share(share) if group == SHARE_GROUP => match &**share {
-            ShareOp::Acquire { tp, ranges, .. } if tp.may_equal(&expiration.tp) => {
-                ranges.iter().map(|(offsets, _)| offsets.end).max()
+/// Returns the offsets that the group may have been done with by the time of `expiration`.
+fn passed_offsets(history: &History, group: &str, expiration: &HeldExpiration) -> Vec<Range<i64>> {
+    let mut committed_end = 0;
+    let mut passed = Vec::new();
+    for op in history.operations.iter().filter(|op| op.invoked <= expiration.at && op.outcome != Outcome::Fail) {
+        match &op.kind {
+            OpKind::Commit { group: committer, tp, offset }
+                if **committer == *group && tp.may_equal(&expiration.tp) =>
+            {
+                committed_end = committed_end.max(*offset);
             }
-            _ => None,
-        },
-        _ => None,
-    });
-    positions.max().unwrap_or(0)
+            OpKind::Share(share) if group == SHARE_GROUP => passed.extend(finished_by(history, share, &expiration.tp)),
+            _ => {}
+        }
+    }
+
+    passed.push(0..committed_end);
+    passed
+}
+
+/// Returns the offsets of `partition` that an operation finishes. After its last delivery, a record ends by itself.
+fn finished_by(history: &History, operation: &ShareOp, partition: &Tp) -> Vec<Range<i64>> {
+    let is_last = |count: i16| history.share_rules.is_some_and(|rules| count >= rules.delivery_limit);
+    match operation {
+        ShareOp::Acquire { tp, ranges, .. } if tp.may_equal(partition) => {
+            ranges.iter().filter(|(_, count)| is_last(*count)).map(|(offsets, _)| offsets.clone()).collect()
+        }
+        ShareOp::Acknowledge { tp, ranges, .. } if tp.may_equal(partition) => {
+            ranges.iter().filter(|(_, verdict)| verdict.is_final()).map(|(offsets, _)| offsets.clone()).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns whether `group` moves past the record without a delivery: a `read_committed` share group, and an aborted record.

@@ -1,6 +1,6 @@
 //! Detects `lost-commit`: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
 //! must be returned until a later one replaces it, and a rejected commit must never be returned. A deposed
-//! coordinator may return a replaced commit, or none.
+//! coordinator may return a replaced commit, or none. A partition that was added to its topic may have 0 for none.
 //!
 //! The offsets in a transaction count as committed only if the transaction commits.
 //! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still
@@ -61,16 +61,18 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let may_be_returned = |stored: &&Stored| {
             stored.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| stored.until >= replaced_until)
         };
-        let is_valid = match returned {
-            _ if history.exempts_stale(NAME, op) => *returned == -1 || commits.iter().any(|it| it.offset == *returned),
-            -1 => replaced_until.is_none(),
-            _ => commits.iter().filter(may_be_returned).any(|it| it.offset == *returned),
+        let is_initial = *returned == -1 || (*returned == 0 && history.added_at(tp).is_some());
+        let is_valid = if history.exempts_stale(NAME, op) {
+            is_initial || commits.iter().any(|it| it.offset == *returned)
+        } else {
+            (is_initial && replaced_until.is_none())
+                || commits.iter().filter(may_be_returned).any(|it| it.offset == *returned)
         };
 
-        // The commit is lowered if the records before it were lost (ADR 0044).
+        // The commit is lowered if the records before it were lost, but no further than to the loss (ADR 0044).
         let is_wrong = history.is_unexcused(NAME, !is_valid, Excuse::DroppedFsync, |circumstances| {
-            circumstances.has_loss(tp)
-                && commits.iter().filter(may_be_returned).any(|it| (0..it.offset).contains(returned))
+            let lost_from = circumstances.first_lost_offset(tp);
+            commits.iter().filter(may_be_returned).any(|it| (lost_from..it.offset).contains(returned))
         });
 
         if is_wrong {

@@ -23,6 +23,7 @@ mod lost_acknowledgement;
 mod lost_commit;
 mod lost_record;
 mod lost_write;
+mod new_partition_skipped;
 mod nonmonotonic_poll;
 mod nonmonotonic_send;
 mod not_exactly_once;
@@ -91,6 +92,7 @@ pub const CHECKERS: &[Checker] = &[
     circular_read::check,
     watermark_regress::check,
     lost_commit::check,
+    new_partition_skipped::check,
     delivery_skip::check,
     double_owner::check,
     zombie_write::check,

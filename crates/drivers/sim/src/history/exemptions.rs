@@ -12,10 +12,11 @@ const MIN_SEEDS: u64 = 40;
 const LONG_SWEEP_SEEDS: u64 = 400;
 /// Each checker's limit for [`Excuse::LeaderChange`] in a long sweep, in percent. A checker that is not listed may not
 /// use that excuse.
-const LEADER_CHANGE_LIMITS: [(&str, f64); 12] = [
+const LEADER_CHANGE_LIMITS: [(&str, f64); 13] = [
     ("stale-end", 2.0),
     ("watermark-regress", 2.0),
     ("lost-commit", 2.0),
+    ("new-partition-skipped", 0.5),
     ("double-owner", 0.2),
     ("resurrected", 2.0),
     ("double-acquire", 0.5),
@@ -40,6 +41,8 @@ pub enum Excuse {
     StorageFault,
     /// A disk has lost data that it had reported as flushed.
     DroppedFsync,
+    /// A node has lost power while flushes were off.
+    PowerLoss,
     /// The files of a log were damaged.
     Damage,
     /// A broker's wall clock was ahead.

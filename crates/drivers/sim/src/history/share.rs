@@ -121,4 +121,15 @@ impl History {
     pub fn share_operations(&self) -> impl Iterator<Item = (&Operation, &ShareOp)> {
         self.operations.iter().filter_map(|op| if let OpKind::Share(it) = &op.kind { Some((op, &**it)) } else { None })
     }
+
+    /// Returns the end of the offsets that the share group had acquired or passed in requests that began until `at`.
+    pub(super) fn share_group_reach(&self, of: &Tp, at: u64) -> i64 {
+        let earlier = self.share_operations().filter(|(op, _)| op.invoked <= at);
+        let ends = earlier.filter_map(|(_, kind)| match kind {
+            ShareOp::Acquire { tp, ranges, .. } if tp.may_equal(of) => ranges.iter().map(|(it, _)| it.end).max(),
+            ShareOp::Describe { tp, start_offset, .. } if tp.may_equal(of) => Some(*start_offset),
+            _ => None,
+        });
+        ends.max().unwrap_or(0)
+    }
 }

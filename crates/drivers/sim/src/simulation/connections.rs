@@ -68,7 +68,7 @@ pub(super) struct Connection {
     pub(super) backlog: VecDeque<Bytes>,
     /// The calling node's in-flight calls, in send order.
     pub(super) in_flight: VecDeque<InFlightCall>,
-    /// The topics of each pending Produce request with acks=all, by correlation id.
+    /// The topics of each pending Produce request that waits for the commit, by correlation id.
     pub(super) acks_all_requests: OrdMap<i32, Vec<TopicId>>,
     /// What fault rules do to the responses of pending requests, by correlation id.
     pub(super) amendments: OrdMap<i32, Amendment>,

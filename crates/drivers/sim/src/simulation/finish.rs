@@ -18,9 +18,12 @@ impl Simulation {
         self.history.dead_letters = self.read_dead_letters();
         // Restore completion order, because some operations are recorded after their completion time.
         self.history.operations.sort_by_key(|op| op.completed);
-        if self.plan.replication_factor() > 1 || self.plan.crash != CrashKind::Process {
+
+        let may_lose_leader = self.plan.replication_factor() > 1 || self.plan.crash != CrashKind::Process;
+        if may_lose_leader && !self.plan.flushes_before_ack {
             self.history.discard_leader_only_acks();
         }
+
         self.history.resolve_topic_ids();
         self.resolve_losses();
         let max_clock_error_ms = self.max_clock_error_ms();

@@ -73,11 +73,13 @@ pub enum InjectedBug {
     CommitIsForgotten,
     /// Some OffsetFetch responses have a higher offset than was committed.
     CommittedIsAhead,
+    /// OffsetFetch returns no offset for a partition that is new to the group.
+    NewPartitionsHaveNoOffset,
     /// Some assignments include a partition that another member may own.
     PartitionIsShared,
     /// Some ConsumerGroupDescribe responses have a group epoch that is too low.
     EpochRegresses,
-    /// An acks=all request is acknowledged as soon as the leader has the records.
+    /// With flushes off, an acks=all request is acknowledged as soon as the leader has the records.
     FollowersAreNotAwaited,
     /// Followers omit their last fetched epoch, so the leader cannot detect divergence.
     DivergenceIsHidden,
@@ -182,6 +184,7 @@ impl InjectedBug {
         Self::ReadRepeats,
         Self::CommitIsForgotten,
         Self::CommittedIsAhead,
+        Self::NewPartitionsHaveNoOffset,
         Self::PartitionIsShared,
         Self::EpochRegresses,
     ];
@@ -369,6 +372,12 @@ impl InjectedBug {
                     if partition.committed_offset > 0 && random.chance(1, 5) {
                         partition.committed_offset += 3;
                     }
+                }
+            }
+            (Self::NewPartitionsHaveNoOffset, ResponseBody::OffsetFetch(response)) => {
+                let topics = response.groups.iter_mut().flat_map(|group| &mut group.topics);
+                for partition in topics.flat_map(|topic| &mut topic.partitions).filter(|it| it.committed_offset == 0) {
+                    partition.committed_offset = -1;
                 }
             }
             (Self::PartitionIsShared, ResponseBody::ConsumerGroupHeartbeat(response)) => {

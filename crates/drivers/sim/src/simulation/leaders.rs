@@ -1,7 +1,8 @@
 //! Checks that run whenever a node responds as a partition leader or truncates a log as a follower.
 //!
 //! - `two-leaders`: no two nodes lead a partition in one leader epoch.
-//! - `not-replicated`: every ISR member has all committed records and all records acknowledged with acks=all.
+//! - `not-replicated`: every ISR member has all committed records and all acknowledged ones. With flushes off,
+//!   that does not hold for acks=1.
 //! - `committed-records-truncated`: no replica truncates below its own high watermark.
 //! - `too-few-in-sync`: acks=all succeeds only if the ISR has at least `min.insync.replicas` members.
 //!
@@ -53,7 +54,8 @@ impl Leaders {
 }
 
 impl Simulation {
-    /// Checks a response to a client. If the request was a Produce with acks=all, `acks_all` lists its topics.
+    /// Checks a response to a client. If the request was a Produce that waits for the commit, `acks_all` lists its
+    /// topics.
     pub(super) fn check_leader(&mut self, at: usize, body: &ResponseBody, acks_all: &[TopicId]) {
         for served in served(body) {
             self.check_served(at, &served, acks_all);

@@ -21,7 +21,7 @@ impl Simulation {
         let incarnation = connection.incarnation;
 
         if let RequestBody::Produce(body) = &received.request.body
-            && body.acks == -1
+            && (body.acks == -1 || (body.acks == 1 && self.plan.flushes_before_ack))
         {
             connection
                 .acks_all_requests

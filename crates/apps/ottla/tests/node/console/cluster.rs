@@ -214,7 +214,7 @@ fn without_a_controller_the_pages_and_the_commands_agree_on_what_fails() {
     }
     first.kill();
 
-    let impact = "Applications cannot read or write offline-0, and cannot write to blocked-0 with acks=all.";
+    let impact = "Applications cannot read or write offline-0, and cannot write to blocked-0.";
     let overview = console.until("overview", |it| it["health"]["impact"][0] == impact);
     assert_eq!([0, 1].map(|index| &overview["affected"][index]["state"]), ["offline", "unresponsive"]);
     assert_eq!((&overview["offline_partitions"], &overview["is_stale"]), (&json!(1), &json!(true)));

@@ -1,5 +1,6 @@
 //! Generates the pages in docs/reference from the code, and checks that the committed pages are current.
 
+mod defaults;
 mod extensions;
 mod problems;
 mod recording_rules;
@@ -159,9 +160,8 @@ fn config_row(key: &ConfigKey) -> String {
         | Validator::NotInternal => String::new(),
     };
     let kind = format!("{:?}", key.kind).to_lowercase();
-    let default = key.default.filter(|default| !default.is_empty()).map(|default| format!("`{default}`"));
+    let default = defaults::cell(key);
     let synonym = key.synonyms.first().map(|synonym| format!(" Broker default: `{}`.", synonym.name));
-    let default = default.unwrap_or_default();
     let synonym = synonym.unwrap_or_default();
     let facts = match key.update {
         UpdateMode::ReadOnly => " | ".to_owned(),

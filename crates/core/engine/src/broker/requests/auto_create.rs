@@ -6,6 +6,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_extension::tags::AUTO_CREATED_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::create_topics_response::CreateTopicsResponse;
@@ -173,10 +174,13 @@ fn missing_topics(
     let is_missing = |name: &&str| {
         cx.image.topics.by_name(name).is_none() && names::check_new(name).is_ok() && !names::is_internal(name)
     };
+    let is_reserved = |name: &&str| {
+        // The consumers of a topic in a mirror's source would never see what is written here.
+        cx.image.configs.is_in_mirror_source(name) || cx.image.deleted_names.is_reserved(name, cx.now.wall)
+    };
 
     let requested = describe::topics_by_name(body, request.version).into_iter();
-    // The consumers of a topic in a mirror's source would never see what is written here.
-    let allowed = requested.filter(is_missing).filter(|name| !cx.image.configs.is_in_mirror_source(name));
+    let allowed = requested.filter(is_missing).filter(|name| !is_reserved(name));
     let mut missing: Vec<String> = allowed.map(ToString::to_string).collect();
     missing.sort_unstable();
     missing.dedup();
@@ -190,7 +194,10 @@ fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> Creata
         let sets_partitions = static_config.properties.contains_key(broker::NUM_PARTITIONS.name);
         let num_partitions = if sets_partitions { static_config.num_partitions } else { -1 };
         let replication_factor = static_config.default_replication_factor.unwrap_or(-1);
-        return CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
+
+        let mut topic = CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
+        AUTO_CREATED_TAG.mark(&mut topic.unknown_tagged_fields);
+        return topic;
     };
 
     let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();

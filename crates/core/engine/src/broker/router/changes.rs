@@ -58,6 +58,9 @@ impl Broker {
                 self.coordinators.share_state.on_topic_deleted(cx);
                 self.remote.on_topic_deleted(topic_id);
             }
+            Change::TopicGrown { topic_id, old_count } => {
+                self.coordinators.groups.on_topic_grown(topic_id, old_count, cx);
+            }
             Change::BrokerChanged(node) => self.on_broker_changed(node, cx),
             Change::TopicConfigChanged(topic_id) => self.configure(&[topic_id], cx),
             Change::BrokerConfigChanged => {
@@ -180,7 +183,6 @@ impl Broker {
 
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
-        self.queries.resume_deferred(log, &self.shared.replicas, cx);
         self.follow_leader(log);
         self.moves.on_replica_deleted(log, &self.shared.replicas, cx);
         self.continue_moves(cx);

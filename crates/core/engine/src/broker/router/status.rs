@@ -17,7 +17,7 @@ use crate::broker::storage::remote::RemoteStatus;
 use crate::config::NodeConfig;
 use crate::coordinators::group::{GroupReport, MonitoredGroups};
 use crate::coordinators::transaction::TransactionReport;
-use crate::metadata::Image;
+use crate::metadata::{Image, is_internal};
 use crate::partitions::fetch::View;
 use crate::partitions::share::SharePartitionStatus;
 use crate::primitives::time::Mono;
@@ -132,6 +132,21 @@ impl Broker {
             .chain(self.coordinators.groups.waiting_dead_letters().take(MAX_PER_KIND))
             .chain(self.remote.problems())
             .chain(tiering.map(NodeProblem::Tiering))
+            .chain(iter::once_with(|| self.missing_backup(config)).flatten())
+    }
+
+    /// Visits the replicas only up to the first one that has an application's records.
+    fn missing_backup(&self, config: &NodeConfig) -> Option<NodeProblem> {
+        let remote = &config.remote_storage;
+        if config.is_temporary || remote.is_backup_chosen || remote.backup_interval_ms.is_some() || remote.is_read_only
+        {
+            return None;
+        }
+
+        let has_records = |replica: &Replica| {
+            replica.high_watermark() > replica.log_start_offset() && !is_internal(&replica.name.topic)
+        };
+        self.shared.replicas.iter().any(has_records).then_some(NodeProblem::NoBackup { has_store: remote.is_enabled() })
     }
 
     /// Lists the losses that were detected after `acknowledged_until`, in the partitions that this broker leads.

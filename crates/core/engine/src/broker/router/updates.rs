@@ -98,7 +98,6 @@ impl Broker {
             self.shares.on_log_advanced(log);
         }
 
-        self.queries.resume_deferred(log, &self.shared.replicas, cx);
         if may_continue_loading {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         }

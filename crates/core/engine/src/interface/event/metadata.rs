@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 
 use ottla_access::acl::Acl;
 use ottla_access::scram::ScramMechanism;
-use ottla_config::broker::MIN_INSYNC_REPLICAS;
 use ottla_extension::event::names::*;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
@@ -90,11 +89,9 @@ events! {
     TopicResized { topic: Arc<str>, old: u32, new: u32 }
         => Notice, TOPIC_RESIZED, on id::topic(topic), { topic, old, new };
 
-    /// `min.insync.replicas` in `server.properties` is overridden by the cluster-wide default. Change that with
-    /// `kafka-configs --entity-type brokers --entity-default`.
-    MinInsyncReplicasOverridden { configured: String, effective: String }
-        => Alarm, CONFIG_OVERRIDDEN, on "BROKER default".into(),
-        { key: MIN_INSYNC_REPLICAS.name, configured, effective };
+    /// A node has started with a property that a dynamic config overrides. Change that with `ottla config`.
+    ConfigOverridden { key: String, configured: String, effective: String }
+        => Alarm, CONFIG_OVERRIDDEN, on "BROKER default".into(), { key, configured, effective };
 
     /// The balancer has started, redirected or cancelled the move of a partition. `from` has the replicas before, or
     /// those of the move that is replaced.

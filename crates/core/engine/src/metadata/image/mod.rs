@@ -6,6 +6,7 @@
 mod broker;
 mod broker_index;
 mod configs;
+mod deleted_names;
 mod partition;
 mod partition_counts;
 mod replay;
@@ -26,6 +27,7 @@ use ottla_protocol::messages::RegisterControllerRecord;
 pub use broker::{Broker, Endpoint};
 pub(crate) use broker::{OTTLA_BROKER, memory_level};
 pub use configs::{ConfigResource, Configs, ResourceType};
+pub use deleted_names::DeletedNames;
 pub use partition::Partition;
 pub(crate) use partition::{NO_LEADER, has_chosen_factor, mark_chosen_factor, node_ids_to_wire};
 pub use partition_counts::PartitionCounts;
@@ -34,7 +36,7 @@ pub(crate) use replay::type_name;
 pub use security::SecurityMetadata;
 pub(crate) use security::{acl_of, credential_record, entity_of, quota_record};
 pub(crate) use snapshot::METADATA_VERSION;
-pub(crate) use topics::PartitionEntry;
+pub(crate) use topics::{PartitionEntry, topic_record};
 pub use topics::{Topic, Topics};
 
 /// The cluster's metadata at one offset of its log.
@@ -54,6 +56,8 @@ pub struct Image {
     pub controllers: OrdMap<NodeId, RegisterControllerRecord>,
     /// Topics and their partitions.
     pub topics: Topics,
+    /// The names of recently deleted topics.
+    pub deleted_names: DeletedNames,
     /// Dynamic configurations.
     pub configs: Configs,
     /// The state of producer id block allocation (KIP-730).

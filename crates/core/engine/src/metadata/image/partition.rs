@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use ottla_config::replication::Replication;
 use ottla_extension::loss::Losses;
-use ottla_extension::tags::CHOSEN_FACTOR_TAG;
+use ottla_extension::tags::{ADDED_PARTITION_TAG, CHOSEN_FACTOR_TAG};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::{PartitionChangeRecord, PartitionRecord};
 use ottla_protocol::wire::UnknownTags;
@@ -48,6 +48,8 @@ pub struct Partition {
     /// Whether someone has chosen the replication factor, so that the partition does not gain replicas by itself
     /// (ADR 0045). It is never reset.
     pub has_chosen_factor: bool,
+    /// Whether an Ottla controller has added the partition to an existing topic (ADR 0052).
+    pub is_added: bool,
 }
 
 impl Partition {
@@ -103,6 +105,7 @@ impl Partition {
             last_known_elr: nodes(record.last_known_elr.as_deref().unwrap_or_default()),
             losses: Losses::read(&record.unknown_tagged_fields).unwrap_or_default(),
             has_chosen_factor: has_chosen_factor(&record.unknown_tagged_fields),
+            is_added: ADDED_PARTITION_TAG.is_in(&record.unknown_tagged_fields),
         }
     }
 
@@ -112,6 +115,9 @@ impl Partition {
         let mut unknown_tagged_fields = self.losses.to_fields();
         if self.has_chosen_factor {
             mark_chosen_factor(&mut unknown_tagged_fields);
+        }
+        if self.is_added {
+            ADDED_PARTITION_TAG.mark(&mut unknown_tagged_fields);
         }
 
         let optional = |nodes: &[NodeId]| (!nodes.is_empty()).then(|| node_ids_to_wire(nodes));

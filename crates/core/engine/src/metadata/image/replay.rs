@@ -74,8 +74,11 @@ impl Image {
                 self.controllers.remove(&NodeId::new(r.controller_id));
                 Ok(())
             }
-            R::NoOpRecord(_)
-            | R::ZkMigrationStateRecord(_)
+            R::NoOpRecord(r) => {
+                self.deleted_names.replay(&r.unknown_tagged_fields);
+                Ok(())
+            }
+            R::ZkMigrationStateRecord(_)
             // `metadata::Publisher` handles metadata transactions (KIP-868) and does not pass these records on.
             | R::BeginTransactionRecord(_)
             | R::EndTransactionRecord(_)
@@ -129,7 +132,12 @@ impl Image {
     }
 
     fn add_topic(&mut self, r: &TopicRecord) -> Result {
-        if self.topics.insert(r.name.as_str().into(), r.topic_id) { Ok(()) } else { Err("the topic already exists") }
+        if !self.topics.insert(r) {
+            return Err("the topic already exists");
+        }
+
+        self.deleted_names.remove(&r.name);
+        Ok(())
     }
 
     fn add_partition(&mut self, r: &PartitionRecord) -> Result {
@@ -148,6 +156,7 @@ impl Image {
     fn remove_topic(&mut self, r: &RemoveTopicRecord) -> Result {
         let topic = self.topics.remove(r.topic_id).ok_or("the topic does not exist")?;
         self.configs.remove(&ConfigResource::topic(&topic.name));
+        self.deleted_names.replay(&r.unknown_tagged_fields);
         Ok(())
     }
 

@@ -1,9 +1,8 @@
 //! Converts an image to the records of a snapshot (KIP-630).
 
-use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
-use ottla_protocol::messages::{ConfigRecord, FeatureLevelRecord, MetadataRecord, ProducerIdsRecord, TopicRecord};
+use ottla_protocol::messages::{ConfigRecord, FeatureLevelRecord, MetadataRecord, ProducerIdsRecord};
 
 use super::Image;
 
@@ -21,6 +20,7 @@ impl Image {
         records.extend(self.brokers.iter().map(|(id, broker)| broker.to_record(id.get()).into()));
         self.push_topics(&mut records);
         self.push_configs(&mut records);
+        records.extend(self.deleted_names.to_records().map(MetadataRecord::from));
 
         if let Some((broker, epoch)) = self.producer_ids.allocated_to {
             let record = ProducerIdsRecord {
@@ -47,8 +47,7 @@ impl Image {
 
     fn push_topics(&self, records: &mut Vec<MetadataRecord>) {
         for topic in self.topics.iter() {
-            let record = TopicRecord { name: topic.name.to_string(), topic_id: topic.id, ..Default::default() };
-            records.push(record.into());
+            records.push(topic.to_record().into());
             records.extend(topic.iter().map(|(id, partition)| partition.to_record(topic.id, id).into()));
         }
     }

@@ -1,12 +1,13 @@
 //! Topics and partitions.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
+use ottla_extension::tags::AUTO_CREATED_TAG;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
-use ottla_protocol::messages::PartitionChangeRecord;
+use ottla_protocol::messages::{PartitionChangeRecord, TopicRecord};
 
 use super::PartitionCounts;
 use super::broker_index::BrokerIndex;
@@ -24,9 +25,27 @@ pub struct Topic {
     pub id: TopicId,
     /// The partitions, indexed by partition id. Ids are contiguous from 0.
     pub partitions: Vec<Partition>,
+    /// Whether a broker has created it only because a client named it.
+    pub is_auto_created: bool,
 }
 
 impl Topic {
+    /// Returns the number of partitions.
+    pub(crate) fn partition_count(&self) -> u32 {
+        u32::try_from(self.partitions.len()).expect("a partition's id is an i32")
+    }
+
+    /// Returns the number of partitions before the first [added](Partition::is_added) one, or `None` if the topic has
+    /// not grown.
+    pub(crate) fn original_partition_count(&self) -> Option<u32> {
+        self.partitions.last().filter(|last| last.is_added)?;
+        u32::try_from(self.partitions.partition_point(|partition| !partition.is_added)).ok()
+    }
+
+    pub(crate) fn to_record(&self) -> TopicRecord {
+        topic_record(self.name.to_string(), self.id, self.is_auto_created)
+    }
+
     /// Returns the partition with this id.
     #[must_use]
     pub fn partition(&self, id: PartitionId) -> Option<&Partition> {
@@ -42,6 +61,15 @@ impl Topic {
     pub(crate) fn entries(&self) -> impl Iterator<Item = PartitionEntry<'_>> {
         self.iter().map(move |(id, partition)| (self, id, partition))
     }
+}
+
+/// Returns the record that creates a topic.
+pub(crate) fn topic_record(name: String, topic_id: TopicId, is_auto_created: bool) -> TopicRecord {
+    let mut record = TopicRecord { name, topic_id, ..Default::default() };
+    if is_auto_created {
+        AUTO_CREATED_TAG.mark(&mut record.unknown_tagged_fields);
+    }
+    record
 }
 
 /// Replaces `.` with `_` for collision checks. Returns `None` if the name has neither character and so cannot collide.
@@ -146,14 +174,18 @@ impl Topics {
     }
 
     /// Adds an empty topic. Returns `false` if the name or id is already in use.
-    pub(super) fn insert(&mut self, name: Arc<str>, id: TopicId) -> bool {
+    pub(super) fn insert(&mut self, record: &TopicRecord) -> bool {
+        let name = Arc::<str>::from(record.name.as_str());
+        let id = record.topic_id;
         if self.by_name.contains_key(&name) || self.by_id.contains_key(&id) {
             return false;
         }
 
         self.normalized.extend(normalize(&name).map(|normalized| (normalized, id)));
         self.by_name.insert(name.clone(), id);
-        self.by_id.insert(id, Arc::new(Topic { name, id, partitions: Vec::new() }));
+
+        let is_auto_created = AUTO_CREATED_TAG.is_in(&record.unknown_tagged_fields);
+        self.by_id.insert(id, Arc::new(Topic { name, id, partitions: Vec::new(), is_auto_created }));
         true
     }
 

@@ -236,7 +236,7 @@ fn cluster_min_insync_replicas_overrides_static_config() {
     assert_eq!(describe_key(&mut node, TOPIC, "t", "min.insync.replicas").value.as_deref(), Some("1"));
     let warnings = |node: &Node| {
         let reported = node.events.iter().map(|event| &event.kind);
-        reported.filter(|kind| matches!(kind, MetadataEventKind::MinInsyncReplicasOverridden { .. })).count()
+        reported.filter(|kind| matches!(kind, MetadataEventKind::ConfigOverridden { .. })).count()
     };
     assert_eq!(warnings(&node), 0);
     node.crash(true);

@@ -35,7 +35,7 @@ const CLIENT: ConnectionId = ConnectionId(1);
 pub(super) struct TestNode {
     pub(super) node: Node,
     pub(super) disk: Disks,
-    config: NodeConfig,
+    pub(super) config: NodeConfig,
     jobs: Vec<Effect>,
     /// Jobs that match this predicate do not run until `release` is called.
     held: Option<fn(&Effect) -> bool>,

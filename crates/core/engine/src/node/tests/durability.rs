@@ -8,8 +8,7 @@ use ottla_extension::loss::{LOSSES_ACKNOWLEDGED, Loss, LossCause};
 use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
+use ottla_protocol::messages::ProduceRequest;
 use ottla_storage_api::log::DiskJob;
 
 use super::driver::{TestNode, batch, values};
@@ -19,7 +18,7 @@ use super::groups::{
 use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::config::topic::FLUSH_BEFORE_ACK;
 use crate::config::topic::restore::RESTORE_ID;
-use crate::interface::effect::{Effect, Response};
+use crate::interface::effect::Effect;
 use crate::interface::input::RequestId;
 
 const NEVER: &str = "9223372036854775807";
@@ -66,50 +65,33 @@ fn with_unflushed_records() -> TestNode {
 }
 
 #[test]
-fn only_acks_1_returns_before_the_flush_and_no_consumer_sees_its_record() {
+fn nothing_is_acknowledged_or_visible_before_the_flush() {
     let mut m = test_node();
     // Kafka's settings can only add flushes.
     m.configure_topic("orders", "flush.messages", NEVER);
     m.configure_brokers("log.flush.interval.ms", NEVER);
     m.hold(is_flush);
 
-    let of_all = send(&mut m, -1, "orders");
-    let of_leader = send(&mut m, 1, "orders");
+    let writes = [-1, 1].map(|acks| send(&mut m, acks, "orders"));
     let of_commit = m.send(8, commit_of("readers", 0));
-    assert_eq!(produced(m.response(of_leader))[0].base_offset, 1);
-    assert!(m.take_response(of_all).is_none() && m.take_response(of_commit).is_none());
+    assert!(writes.into_iter().chain([of_commit]).all(|id| m.take_response(id).is_none()));
     assert_eq!(visible(&mut m), 0);
 
     m.release();
-    assert_eq!(produced(m.response(of_all))[0].error_code, 0);
+    assert_eq!(writes.map(|id| produced(m.response(id))[0].base_offset), [0, 1]);
     assert_eq!((code_of(&m.response(of_commit)), visible(&mut m)), (ErrorCode::None, 2));
 }
 
 #[test]
-fn the_end_offset_of_an_only_replica_includes_what_acks_1_has_acknowledged() {
-    let ask = |m: &mut TestNode| {
-        let partitions = vec![ListOffsetsPartition { timestamp: -1, current_leader_epoch: -1, ..Default::default() }];
-        let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
-        m.send(7, ListOffsetsRequest { replica_id: -1, topics, ..Default::default() })
-    };
-    let end_in = |response| {
-        let Response::Body(body) = response else { panic!("{response:?}") };
-        let ResponseBody::ListOffsets(response) = *body else { panic!("{body:?}") };
-        response.topics[0].partitions[0].offset
-    };
-
+fn acks_1_has_time_to_commit_whatever_timeout_its_client_sends() {
     let mut m = test_node();
     m.hold(is_flush);
-    send(&mut m, -1, "orders");
-    let before_any_ack = ask(&mut m);
-    assert_eq!(m.take_response(before_any_ack).map(end_in), Some(0));
+    let id = m.send(9, ProduceRequest { timeout_ms: 0, ..produce(1, "orders", vec![(0, batch(&["a"], None))]) });
 
-    send(&mut m, 1, "orders");
-    let after_ack = ask(&mut m);
-    assert!(m.take_response(after_ack).is_none());
-
-    m.release();
-    assert_eq!(m.take_response(after_ack).map(end_in), Some(2));
+    m.advance(29_000);
+    assert!(m.take_response(id).is_none());
+    m.advance(1000);
+    assert_eq!(produced(m.response(id))[0].error_code, ErrorCode::RequestTimedOut.code());
 }
 
 #[test]

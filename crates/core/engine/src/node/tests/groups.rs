@@ -32,7 +32,11 @@ const PROPERTIES: [(&str, &str); 2] =
     [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];
 
 pub(super) fn test_node() -> TestNode {
-    let mut m = TestNode::with(&PROPERTIES);
+    test_node_with(&[])
+}
+
+pub(super) fn test_node_with(properties: &[(&str, &str)]) -> TestNode {
+    let mut m = TestNode::with(&[&PROPERTIES, properties].concat());
     m.create_topic("orders", 2, &[]);
     let found = m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
     assert_eq!((found.coordinators[0].error_code, found.coordinators[0].node_id), (0, 1));

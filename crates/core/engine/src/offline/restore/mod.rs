@@ -15,6 +15,7 @@ use bytes::Bytes;
 use ottla_collections::OrdMap;
 use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_extension::mirror::MirrorId;
+use ottla_extension::tags::ADDED_PARTITION_TAG;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::{
     ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord,
@@ -325,6 +326,9 @@ fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], positio
     let mut unknown_tagged_fields = UnknownTags::NONE;
     if count == source_count && has_chosen_factor(&source.unknown_tagged_fields) {
         mark_chosen_factor(&mut unknown_tagged_fields);
+    }
+    if ADDED_PARTITION_TAG.is_in(&source.unknown_tagged_fields) {
+        ADDED_PARTITION_TAG.mark(&mut unknown_tagged_fields);
     }
 
     PartitionRecord {

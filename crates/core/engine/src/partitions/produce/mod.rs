@@ -7,7 +7,7 @@
 //! | `Checked` | all earlier requests of the connection have been appended | `Verifying` or `Appending` |
 //! | `Verifying` | the transaction coordinator has responded | `Appending` |
 //! | `Appending` | every partition is acknowledged or has failed | complete |
-//! | `Appending` | the request times out (`acks=all` only) | complete; waiting partitions get `REQUEST_TIMED_OUT` |
+//! | `Appending` | the request times out, except with `acks=0` | complete; waiting partitions get `REQUEST_TIMED_OUT` |
 //!
 //! Batches are validated outside the state machine, so validation can finish out of order. Appends still follow each
 //! connection's request order, because the producer's sequence numbers depend on that order.
@@ -49,6 +49,8 @@ use slot::{Progress, Slot};
 use validate::Admission;
 
 const APPENDED_BEFORE_END: &str = "a request does not end before it is appended";
+/// Apache Kafka ignores the timeout of a request with `acks=1`, so its client may send any value, even 0.
+const MIN_LEADER_ACKS_TIMEOUT_MS: i32 = 30_000;
 
 /// The progress of a request.
 #[derive(Debug)]
@@ -209,7 +211,7 @@ impl Produces {
             self.latest.remove(&pending.origin.connection);
         }
 
-        let deadline = (pending.acks == Acks::All).then(|| cx.now.mono.plus_ms(i64::from(pending.timeout_ms)));
+        let deadline = pending.commit_timeout_ms().map(|timeout_ms| cx.now.mono.plus_ms(timeout_ms.into()));
         pending.stage = Stage::Appending { deadline };
 
         if let Some(at) = deadline {
@@ -297,6 +299,14 @@ impl Produces {
 }
 
 impl PendingProduce {
+    fn commit_timeout_ms(&self) -> Option<i32> {
+        match self.acks {
+            Acks::None => None,
+            Acks::Leader => Some(self.timeout_ms.max(MIN_LEADER_ACKS_TIMEOUT_MS)),
+            Acks::All => Some(self.timeout_ms),
+        }
+    }
+
     fn append(
         &mut self,
         waiter: ProduceSlot,

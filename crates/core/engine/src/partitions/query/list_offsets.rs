@@ -21,15 +21,15 @@ use ottla_protocol::fetch::{
 use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, Timestamp};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
-use ottla_protocol::messages::{ListOffsetsResponse, ResponseBody};
+use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
 use ottla_storage_api::log::{OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 
-use super::deferred::OffsetsRequest;
 use super::forecast::Forecasts;
 use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::interface::effect::Effect;
 use crate::interface::event::Isolation;
+use crate::interface::input::Request;
 use crate::metadata::{TopicRef, Viewer, locate_for};
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
@@ -60,10 +60,16 @@ enum Lookup<'a> {
 }
 
 impl Queries {
-    /// Starts the lookups of a ListOffsets request.
-    pub(super) fn look_up_offsets(&mut self, request: OffsetsRequest, replicas: &Replicas, cx: &mut Context<'_>) {
-        let OffsetsRequest { id, version, client_id, body, .. } = request;
-        let client = Viewer::with_client_id(client_id.as_deref());
+    /// Starts a ListOffsets request.
+    pub(crate) fn list_offsets(
+        &mut self,
+        request: &Request,
+        body: ListOffsetsRequest,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let Request { id, version, .. } = *request;
+        let client = Viewer::of(request);
         let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let options = LookupOptions {
             version,

@@ -3,7 +3,6 @@
 //!
 //! A request that needs the disk is parked here until all its partitions have a result.
 
-mod deferred;
 mod delete_records;
 mod forecast;
 mod leader_epoch;
@@ -28,7 +27,6 @@ pub(crate) use leader_epoch::offset_for_leader_epoch;
 pub(crate) use log_dirs::{FutureReplica, describe_log_dirs};
 pub(crate) use producers::describe_producers;
 
-use deferred::OffsetsRequest;
 use delete_records::Deletion;
 use forecast::PendingForecast;
 use list_offsets::Search;
@@ -57,8 +55,6 @@ pub(crate) struct Queries {
     waiting: PartialResponses<RequestId, PendingQuery>,
     searches: OrdMap<Ticket, (RequestId, Search)>,
     forecasts: OrdMap<Ticket, (RequestId, Vec<PendingForecast>)>,
-    /// For each log, the requests that wait for its flush.
-    deferred: OrdMap<LogId, Vec<OffsetsRequest>>,
     /// For each log, the deletions that wait for its low watermark.
     deletions: OrdMap<LogId, Vec<Deletion>>,
     log_dir_requests: OrdMap<Ticket, (RequestId, LogDirsRequest)>,
@@ -132,8 +128,6 @@ impl Queries {
 
     /// Drops the request of a disconnected client.
     pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        self.deferred.values_mut().for_each(|requests| requests.retain(|request| request.id != id));
-
         if let Some(query) = self.waiting.remove(&id) {
             query.cancel_timer(id, cx);
         }

@@ -180,10 +180,7 @@ impl Shares {
         cx: &mut Context<'_>,
     ) {
         let upper = replica.high_watermark();
-        let is_awaited = replica.config.hold.as_ref().is_some_and(|hold| hold.named.contains(&*key.group));
-        let default = if is_awaited { OffsetReset::Earliest } else { OffsetReset::Latest };
-
-        state.start_offset = Some(match settings(&key.group, cx.config, cx.image).offset_reset.unwrap_or(default) {
+        state.start_offset = Some(match settings(&key.group, cx.config, cx.image).offset_reset {
             OffsetReset::Earliest => replica.log_start_offset(),
             OffsetReset::Latest => upper,
             OffsetReset::ByDuration(ms) => {

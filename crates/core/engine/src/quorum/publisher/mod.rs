@@ -538,6 +538,7 @@ impl Publisher {
             let replication_factor = count(topic.partitions.first().map_or(0, |p| p.replicas.len()));
             MetadataEventKind::TopicCreated { topic: name, topic_id: id, partitions, replication_factor }
         } else {
+            self.changes.push(Change::TopicGrown { topic_id: id, old_count: count(before) });
             MetadataEventKind::TopicResized { topic: name, old: count(before), new: partitions }
         };
         self.report(cause, kind);

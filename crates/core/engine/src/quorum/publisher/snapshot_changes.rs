@@ -34,6 +34,10 @@ pub(crate) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Ve
             }
         }
 
+        if let Some(old) = old_topic.filter(|old| old.partitions.len() < topic.partitions.len()) {
+            changes.push(Change::TopicGrown { topic_id: topic.id, old_count: old.partition_count() });
+        }
+
         let resource = ConfigResource::topic(&topic.name);
         if old_topic.is_some() && before.configs.get(&resource) != after.configs.get(&resource) {
             changes.push(Change::TopicConfigChanged(topic.id));

@@ -6,7 +6,6 @@ use alloc::sync::Arc;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LogId, Offset, Timestamp};
 
-use super::watermarks::Watermarks;
 use crate::interface::event::Cause;
 use crate::interface::input::RequestId;
 
@@ -18,7 +17,7 @@ const RETAINED_CAPACITY: usize = 32;
 pub(crate) enum Acks {
     /// `acks=0`: no response.
     None,
-    /// `acks=1`: the leader has written the batch.
+    /// `acks=1`: the leader has written the batch. Unless flushes are off, a replica treats it as [`Self::All`].
     Leader,
     /// `acks=-1`: every in-sync replica has the batch.
     All,
@@ -107,8 +106,6 @@ pub(crate) struct Completion {
 pub(crate) struct Waiters {
     leader: AckQueue,
     all: AckQueue,
-    /// See [`Self::pace`].
-    paced: AckQueue,
 }
 
 impl Waiters {
@@ -121,23 +118,10 @@ impl Waiters {
         }
     }
 
-    /// Holds an `acks=1` back until the records below `end` are committed, or until [`Self::end_pacing`].
-    pub(crate) fn pace(&mut self, end: Offset, waiter: Waiter, acked: Acked) {
-        self.paced.wait(end, waiter, Ok(acked));
-    }
-
-    /// Lets the paced waiters wait only for the leader.
-    pub(crate) fn end_pacing(&mut self) {
-        while let Some(Held { end, waiter, outcome }) = self.paced.waiting.pop_front() {
-            self.leader.wait(end, waiter, outcome);
-        }
-    }
-
-    /// Completes the waiters whose `acks` condition is satisfied.
-    pub(crate) fn complete(&mut self, watermarks: &Watermarks, done: &mut impl Extend<Completion>) {
-        self.leader.complete_up_to(watermarks.ackable_offset(), done);
-        self.all.complete_up_to(watermarks.high_watermark(), done);
-        self.paced.complete_up_to(watermarks.high_watermark(), done);
+    /// Completes the waiters for the leader up to `leader_end`, and those for all replicas up to `committed_end`.
+    pub(crate) fn complete(&mut self, leader_end: Offset, committed_end: Offset, done: &mut impl Extend<Completion>) {
+        self.leader.complete_up_to(leader_end, done);
+        self.all.complete_up_to(committed_end, done);
     }
 
     /// Fails the producers that wait for the followers.
@@ -155,7 +139,6 @@ impl Waiters {
     pub(crate) fn fail_beyond(&mut self, reached: Offset, failure: &AppendError, done: &mut impl Extend<Completion>) {
         self.leader.fail_beyond(reached, failure, done);
         self.all.fail_beyond(reached, failure, done);
-        self.paced.fail_beyond(reached, failure, done);
     }
 }
 

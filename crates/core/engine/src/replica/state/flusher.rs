@@ -1,7 +1,7 @@
 //! The flushes of a log.
 //!
 //! Records in the log's [`FlushScope`](ottla_storage_api::log::FlushScope) are *required*: they are flushed at once,
-//! and committed only afterwards. That does not delay `acks=1`. Kafka's settings add flushes:
+//! and committed only afterwards. Kafka's settings add flushes:
 //!
 //! With `flush.messages=n`, an append that leaves `n` or more records unflushed must wait for a flush before it is
 //! acknowledged. Records that are already being flushed do not count toward `n`. With `flush.ms=0`, every append waits

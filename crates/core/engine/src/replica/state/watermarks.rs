@@ -6,15 +6,12 @@ use core::ops::Range;
 use ottla_protocol::ids::Offset;
 use ottla_storage_api::log::DerivedState;
 
-use crate::primitives::time::Mono;
-
 /// A written append that is not committed yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct WrittenAppend {
     pub(crate) end: Offset,
     pub(crate) size_bytes: u64,
     pub(crate) needs_flush: bool,
-    pub(crate) written_at: Mono,
 }
 
 /// The progress of the written records. Invariant: `last_stable_offset <= high_watermark <= ackable_offset`, and only
@@ -29,8 +26,6 @@ pub(crate) struct Watermarks {
     awaiting_flush: VecDeque<WrittenAppend>,
     /// Appends that are ackable but not yet below the high watermark.
     awaiting_commit: VecDeque<WrittenAppend>,
-    /// The size of those appends.
-    awaiting_commit_bytes: u64,
 }
 
 impl Watermarks {
@@ -58,12 +53,6 @@ impl Watermarks {
     pub(crate) fn abandon(&mut self) {
         self.awaiting_flush.clear();
         self.awaiting_commit.clear();
-        self.awaiting_commit_bytes = 0;
-    }
-
-    /// Returns the size of the ackable appends that are not committed, and when the oldest was written.
-    pub(crate) fn backlog(&self) -> Option<(u64, Mono)> {
-        Some((self.awaiting_commit_bytes, self.awaiting_commit.front()?.written_at))
     }
 
     pub(crate) fn on_written(&mut self, append: WrittenAppend) {
@@ -85,7 +74,6 @@ impl Watermarks {
             self.awaiting_flush.pop_front();
             self.ackable_offset = next.end;
             self.awaiting_commit.push_back(next);
-            self.awaiting_commit_bytes += next.size_bytes;
         }
     }
 
@@ -110,7 +98,6 @@ impl Watermarks {
             visible_bytes += next.size_bytes;
             counted_to = next.end;
             if next.end <= to {
-                self.awaiting_commit_bytes -= next.size_bytes;
                 self.awaiting_commit.pop_front();
             }
         }

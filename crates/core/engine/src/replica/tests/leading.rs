@@ -410,6 +410,7 @@ fn eligible_leader_replica_holds_back_every_kind_of_deletion() {
         h.replica.config.min_insync_replicas = 2.into();
         let partition = Partition {
             has_chosen_factor: false,
+            is_added: false,
             replicas: nodes(&[1, 2]),
             directories: Vec::new(),
             isr: vec![ME],
@@ -460,51 +461,61 @@ fn a_leader_commits_nothing_during_a_move_while_there_is_an_elr() {
     }
 }
 
-/// Returns a leader whose followers have just copied the first of four large batches, half a second after their write.
-fn leader_with_backlog() -> Harness {
+fn leader_that_flushes(flush_scope: FlushScope) -> Harness {
     let mut b = leader(&[1, 2, 3], 2);
-    Arc::make_mut(&mut b.replica.config.log).flush_scope = FlushScope::Everything;
-    for request in 1..=4 {
-        assert!(b.write_large_with_acks_1(request, after(0)), "followers that stand still start no pacing");
-    }
-
-    b.fetched(2, 1, after(500));
-    b.fetched(3, 1, after(500));
+    Arc::make_mut(&mut b.replica.config.log).flush_scope = flush_scope;
     b
 }
 
 impl Harness {
-    /// Writes and flushes a batch of 1 MiB. Returns whether it is acknowledged.
-    fn write_large_with_acks_1(&mut self, request: u64, now: Now) -> bool {
+    /// Appends a batch, and lets the leader write and flush it if it is accepted.
+    fn write_with(&mut self, acks: Acks, request: u64) {
         let batch = CheckedBatch { bytes: Default::default(), summary: summary(1, None) };
         let waiter = Waiter::Produce(ProduceSlot { request: RequestId(request), slot: 0 });
-        self.replica.append(batch, Acks::Leader, waiter, now, &mut self.done, &mut self.effects);
+        self.replica.append(batch, acks, waiter, after(0), &mut self.done, &mut self.effects);
 
-        let (base, end) = self.write().unwrap();
-        self.appended_bytes(base, end, 1 << 20);
-        self.flushed(end);
-        !self.acked().is_empty()
+        if let Some((base, end)) = self.write() {
+            self.appended(base, end);
+            if self.replica.config.log.has_durable_acks() {
+                self.flushed(end);
+            }
+        }
     }
 }
 
 #[test]
-fn acks_1_waits_for_followers_that_advance_but_are_far_behind() {
-    let mut b = leader_with_backlog();
-    assert!(!b.write_large_with_acks_1(5, after(600)));
+fn every_write_waits_for_the_followers() {
+    for acks in [Acks::None, Acks::Leader] {
+        let mut b = leader_that_flushes(FlushScope::Everything);
+        b.write_with(acks, 1);
+        b.fetched(2, 1, after(1));
+        assert_eq!(b.acked(), []);
 
-    b.fetched(2, 5, after(700));
-    b.fetched(3, 5, after(700));
-    assert_eq!(b.acked(), [(5, Ok(4))]);
-    assert!(b.write_large_with_acks_1(6, after(1600)), "the pacing ends with the backlog");
+        b.fetched(3, 1, after(1));
+        assert_eq!(b.acked(), [(1, Ok(0))]);
+    }
 }
 
 #[test]
-fn acks_1_does_not_wait_for_an_isr_that_cannot_commit() {
-    let mut b = leader_with_backlog();
-    assert!(!b.write_large_with_acks_1(5, after(600)));
+fn with_flushes_off_acks_1_waits_only_for_the_leader() {
+    let mut b = leader_that_flushes(FlushScope::Essential);
+    b.write_with(Acks::Leader, 1);
+    assert_eq!(b.acked(), [(1, Ok(0))]);
+}
 
-    b.changed(2, &[1], after(700));
-    assert_eq!(b.acked(), [(5, Ok(4))]);
+#[test]
+fn a_leader_that_cannot_commit_rejects_acks_1_but_keeps_what_acks_0_would_not_send_again() {
+    let shrink: fn(&mut Harness) = |b| _ = b.changed(2, &[1], after(1));
+    let isolate: fn(&mut Harness) = |b| b.replica.set_isolated(true, &mut b.done);
+
+    for (fault, error) in [(shrink, ErrorCode::NotEnoughReplicas), (isolate, ErrorCode::NotLeaderOrFollower)] {
+        let mut b = leader_that_flushes(FlushScope::Everything);
+        b.write_with(Acks::None, 1);
+        fault(&mut b);
+        b.write_with(Acks::None, 2);
+        b.write_with(Acks::Leader, 3);
+        assert_eq!(b.acked(), [(1, Ok(0)), (2, Ok(1)), (3, Err(error))]);
+    }
 }
 
 #[test]

@@ -20,13 +20,13 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"),
     gauge(
         "ottla_partitions_at_min_isr",
-        "Partitions led by this node that would reject acks=all writes if their ISR lost one more replica",
+        "Partitions led by this node that would reject writes if their ISR lost one more replica",
         |s, out| out.value(s.replication.at_min_isr),
     )
     .jmx("kafka.server:type=ReplicaManager,name=AtMinIsrPartitionCount"),
     gauge(
         "ottla_partitions_under_min_isr",
-        "Partitions led by this node whose ISR is smaller than min.insync.replicas, so acks=all writes are rejected",
+        "Partitions led by this node whose ISR is smaller than min.insync.replicas, so writes are rejected",
         |s, out| out.value(s.replication.under_min_isr),
     )
     .jmx("kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"),

@@ -77,7 +77,7 @@ impl BrowserGuard {
     /// The message of a 403 response.
     pub(crate) fn check(&self, request: &Parts) -> Result<(), &'static str> {
         let path = request.uri.path();
-        if matches!(path, "/healthz" | "/readyz") {
+        if is_probe(path) {
             return Ok(());
         }
 
@@ -117,6 +117,10 @@ impl BrowserGuard {
             None => pattern == "*" || *pattern == host,
         })
     }
+}
+
+pub(super) fn is_probe(path: &str) -> bool {
+    matches!(path, "/healthz" | "/readyz")
 }
 
 /// Returns whether a request has any sign of a browser.

@@ -9,7 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::http::Request;
+use axum::body::Body;
+use axum::http::{Request, StatusCode};
+use axum::middleware::{Next, from_fn};
+use axum::response::{IntoResponse as _, Response};
 use axum::serve::Listener;
 use futures_util::FutureExt as _;
 use hyper::body::Incoming;
@@ -17,12 +20,13 @@ use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
-use ottla_access::{Owner, Principal};
+use ottla_access::{Owner, Principal, TrustedNetworks};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument as _;
 
+use self::browser_guard::is_probe;
 use self::connections::{Connections, Handle, Socket};
 use crate::limits::fairness::accept_batch;
 use crate::security::http::{HttpPort, Peer};
@@ -45,6 +49,7 @@ pub(crate) fn serve_router(
     let server = Arc::new(Server {
         // `with_state` builds the routes once, rather than for each request.
         router: router.clone().with_state(()),
+        untrusted_router: router.clone().layer(from_fn(serve_only_probes)).with_state(()),
         security: Arc::clone(security),
         connections: Connections::new(limits),
         accept_batch: accept_batch(limits.max_connections),
@@ -55,6 +60,14 @@ pub(crate) fn serve_router(
     }
 }
 
+/// The probes of a load balancer can come from any address, and reveal only whether the node is ready.
+async fn serve_only_probes(request: Request<Body>, next: Next) -> Response {
+    if is_probe(request.uri().path()) {
+        return next.run(request).await;
+    }
+    (StatusCode::FORBIDDEN, format!("{}\n", TrustedNetworks::REFUSAL)).into_response()
+}
+
 /// An extension of a response. The connection closes instead of sending that response.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Disconnect;
@@ -62,6 +75,8 @@ pub(crate) struct Disconnect;
 /// What the sockets of one port share.
 struct Server {
     router: Router,
+    /// For the addresses that the port does not admit.
+    untrusted_router: Router,
     security: Arc<HttpPort>,
     connections: Arc<Connections>,
     accept_batch: u64,
@@ -76,9 +91,12 @@ impl Server {
             drop(stream.set_nodelay(true));
 
             let address = address.ip().to_canonical();
+            let is_admitted = stream.local_addr().is_ok_and(|local| self.security.admits(address, local.ip()));
+            let router = if is_admitted { self.router.clone() } else { self.untrusted_router.clone() };
+
             let socket = self.connections.add(stream, Owner::at(address));
             let handle = socket.handle.clone();
-            let task = tokio::spawn(Arc::clone(&self).handshake(socket, address).in_current_span());
+            let task = tokio::spawn(Arc::clone(&self).handshake(socket, address, router).in_current_span());
             handle.set_task(task.abort_handle());
 
             // Let the connections read their requests before a long queue of newer ones can evict them.
@@ -88,27 +106,27 @@ impl Server {
         }
     }
 
-    async fn handshake(self: Arc<Self>, socket: Socket, address: IpAddr) {
+    async fn handshake(self: Arc<Self>, socket: Socket, address: IpAddr, router: Router) {
         let deadline = Instant::now() + self.security.authentication_timeout();
         let handle = socket.handle.clone();
         let peer = |principal| Peer::new(Arc::clone(&self.security), address, principal, Box::new(handle.clone()));
         let listener = self.security.listener();
         let Some(tls) = listener.tls() else {
-            return Box::pin(self.serve(socket, peer(Principal::anonymous()), deadline, &handle)).await;
+            return Box::pin(self.serve(socket, router, peer(Principal::anonymous()), deadline, &handle)).await;
         };
 
         if let Ok(Ok((stream, principal))) = timeout_at(deadline, tls.accept(socket, address)).await {
-            Box::pin(self.serve(stream, peer(principal), deadline, &handle)).await;
+            Box::pin(self.serve(stream, router, peer(principal), deadline, &handle)).await;
         }
     }
 
     /// On a port that requires authentication, closes the connection unless it has authenticated by `deadline`. A
     /// per-request timeout would not be enough, because anyone can keep a connection busy with health probes.
-    async fn serve<S>(&self, stream: S, peer: Arc<Peer>, deadline: Instant, handle: &Handle)
+    async fn serve<S>(&self, stream: S, router: Router, peer: Arc<Peer>, deadline: Instant, handle: &Handle)
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let router = TowerToHyperService::new(self.router.clone());
+        let router = TowerToHyperService::new(router);
         let sender = Arc::clone(&peer);
         let used = handle.clone();
         let service = service_fn(move |mut request: Request<Incoming>| {

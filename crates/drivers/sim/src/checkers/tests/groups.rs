@@ -1,5 +1,7 @@
 //! Tests of the consumer group checkers.
 
+use ottla_protocol::ids::{LogId, PartitionId};
+
 use super::*;
 
 fn group() -> Arc<str> {
@@ -239,4 +241,28 @@ fn epoch_decreases() {
     assert_eq!(anomalies_of(vec![describe(0, 4, 3), describe(10, 3, 3)]), ["epoch-regress"]);
     // Epoch -2 is not a regression: it means that a static member has left temporarily.
     assert_eq!(anomalies_of(vec![describe(0, 4, 3), describe(10, 4, -2)]), [""; 0]);
+}
+
+#[test]
+fn a_new_partition_has_no_offset() {
+    let fetch = |offset| op(100, Outcome::Ok, OpKind::Committed { group: group(), tp: tp(1), offset: Some(offset) });
+    let check = |commit, offset| {
+        let operations = vec![by(9, send(0, Outcome::Unknown, &[1], None)), commit, fetch(offset)];
+        let added_partitions = vec![(LogId { topic_id: TOPIC, partition: PartitionId::new(1) }, 50)];
+        anomalies(&History { added_partitions, ..history(operations, vec![record(0, 1)]) })
+    };
+
+    assert_eq!(check(commit(10, Outcome::Ok, 0), -1), ["new-partition-skipped"]);
+    assert_eq!(check(commit(10, Outcome::Ok, 0), 0), [""; 0]);
+    assert_eq!(check(commit(10, Outcome::Unknown, 0), -1), [""; 0]);
+    assert_eq!(check(commit(60, Outcome::Ok, 0), -1), [""; 0]);
+}
+
+#[test]
+fn a_loss_lowers_a_commit_only_as_far_as_the_lost_records() {
+    let is_lost = |returned| {
+        let history = history(vec![commit(10, Outcome::Ok, 3), committed(100, returned)], vec![]);
+        anomalies_with_loss(history, 2).contains(&"lost-commit")
+    };
+    assert_eq!([0, 1, 2, 3].map(is_lost), [true, true, false, false]);
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::history::Verdict::{Accept, Reject, Release, Renew};
-use crate::history::{DeadLetter, ShareOp, ShareRules, Verdict};
+use crate::history::{DeadLetter, HeldExpiration, SHARE_GROUP, ShareOp, ShareRules, Verdict};
 
 fn share(at: u64, outcome: Outcome, kind: ShareOp) -> Operation {
     op(at, outcome, OpKind::Share(Box::new(kind)))
@@ -178,4 +178,28 @@ fn the_consumer_reports_what_no_leader_has_done() {
         (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Unknown), confirm()], &["consumer-misreport"]),
         (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Ok), confirm()], &[]),
     ]);
+}
+
+#[test]
+fn a_loss_excuses_only_the_offsets_that_the_group_had_reached() {
+    let is_reported = |observed_until| {
+        let loss = FsyncLoss { tp: tp(0), from: 0, recovered_end: 0, observed_until };
+        let history = queue(&[acknowledge(20, "a", Accept, Outcome::Ok), acquire(100, "b", 1, 1)]);
+        anomalies(&history.with(|it| it.losses.push(loss))).contains(&"lost-acknowledgement")
+    };
+    assert_eq!([9, 50].map(is_reported), [true, false]);
+}
+
+#[test]
+fn retention_deletes_a_held_job_that_is_delivered_but_not_finished() {
+    let is_reported = |operations: &[Operation]| {
+        let groups = vec![SHARE_GROUP.to_owned()];
+        let held_expirations = vec![HeldExpiration { tp: tp(0), groups, machine: 0, start_offset: 1, at: 5000 }];
+        anomalies(&History { held_expirations, ..queue(operations) }).contains(&"held-record-deleted")
+    };
+
+    assert!(is_reported(&[]));
+    assert!(is_reported(&[acknowledge(20, "a", Release, Outcome::Ok)]));
+    assert!(!is_reported(&[acknowledge(20, "a", Accept, Outcome::Unknown)]));
+    assert!(!is_reported(&[acquire(1100, "b", 2, 0)]));
 }

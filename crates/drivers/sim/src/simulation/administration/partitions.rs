@@ -19,6 +19,8 @@ const ADDED_MAX: i32 = 2;
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct AddedPartitions {
     requested: OrdMap<Arc<str>, i32>,
+    /// When each count was first requested, in µs.
+    requested_at: OrdMap<(Arc<str>, i32), u64>,
     /// The counts that were acknowledged or seen in an image, each with the newest metadata offset at that time.
     confirmed: Vec<(Arc<str>, i32, Offset)>,
 }
@@ -46,7 +48,10 @@ impl Simulation {
             return;
         }
 
-        self.administration.partitions.requested.insert(Arc::clone(&planned.name), count);
+        let AddedPartitions { requested, requested_at, .. } = &mut self.administration.partitions;
+        requested.insert(Arc::clone(&planned.name), count);
+        requested_at.entry((Arc::clone(&planned.name), count)).or_insert(self.now);
+
         let name = planned.name.to_string();
         let topics = vec![CreatePartitionsTopic { name, count, assignments: None, ..Default::default() }];
         let body = CreatePartitionsRequest { topics, timeout_ms: 10_000, ..Default::default() };
@@ -69,6 +74,8 @@ impl Simulation {
             let next = LogId { topic_id: topic.id, partition: PartitionId::new(topic.partitions) };
             if self.metadata.partition(next).is_some() {
                 topic.partitions += 1;
+                let requested_at = self.administration.partitions.requested_at[&(topic.name.clone(), topic.partitions)];
+                self.history.added_partitions.push((next, requested_at));
                 self.history.excuses.record().added_partitions.push((next, u64::MAX));
                 self.on_partition_added(index, next.partition.get() + 1);
             }

@@ -15,6 +15,7 @@ use super::super::transport::Route;
 use super::workload::{COMPACTED, GROUP, INPUT, MAX_PARTITIONS, OUTPUT, TOPICS, TRIMMED};
 use super::world::{DESTINATION, SOURCE, World};
 use super::{Checked, Mirroring, SECOND_US};
+use crate::history::Excuse;
 
 /// The bit that a copy's producer ids have.
 const FOREIGN_PRODUCER: i64 = 1 << 62;
@@ -36,6 +37,8 @@ struct Entry {
 #[derive(Debug, Clone)]
 pub(super) struct Log {
     pub(super) offsets: Range<i64>,
+    /// The end of the records that earlier leaders have written.
+    epoch_start: i64,
     entries: OrdMap<i64, Entry>,
 }
 
@@ -102,9 +105,9 @@ impl Mirroring {
             let difference = match (self.read_log(SOURCE, topic, index), self.read_log(DESTINATION, topic, index)) {
                 (None, None) => None,
                 (Some(mut source), Some(copy)) => {
-                    // A failover of the source can undo a trim that the mirror has already followed.
-                    if topic == TRIMMED && self.testbed.world.trims.borrow().contains(&(index, copy.offsets.start)) {
-                        source.offsets.start = source.offsets.start.max(copy.offsets.start);
+                    let has_lost_trim = topic == TRIMMED && self.has_lost_trim(&source, index, copy.offsets.start);
+                    if self.excuses.exemptions().exempts("wrong-copy", Excuse::UndoneDeletion, has_lost_trim) {
+                        source.offsets.start = copy.offsets.start;
                     }
                     find_difference(&source, &copy, topic == COMPACTED)
                 }
@@ -125,6 +128,12 @@ impl Mirroring {
             return Err(self.testbed.anomaly("wrong-copy", format_args!("the commit is {copied:?}, not {original:?}")));
         }
         Ok(())
+    }
+
+    /// Returns whether a failover of the source has undone a trim to `offset`, which the mirror may have followed.
+    fn has_lost_trim(&self, source: &Log, index: i32, offset: i64) -> bool {
+        let was_attempted = self.testbed.world.trims.borrow().contains(&(index, offset));
+        was_attempted && source.offsets.start < offset && offset <= source.epoch_start
     }
 
     /// After a forced promotion, the copies may lack their ends, but must be usable.
@@ -198,8 +207,14 @@ impl Mirroring {
 
         let offsets = leader.start_of(log)?.get()..leader.end_of(log)?.get();
         let bytes = leader.dump(log.topic_id, index);
-        let entries = batches(&bytes).flat_map(|batch| decode(&batch.expect("a log has valid batches")));
-        Some(Log { entries: entries.filter(|(offset, _)| offsets.contains(offset)).collect(), offsets })
+        let batches = Vec::from_iter(batches(&bytes).map(|batch| batch.expect("a log has valid batches")));
+
+        let epoch = cluster.metadata.partition(log)?.leader_epoch;
+        let last_earlier = batches.iter().map(BatchView::header).rfind(|header| header.leader_epoch != Some(epoch));
+        let epoch_start = last_earlier.map_or(offsets.start, |header| header.next_offset().get());
+
+        let entries = batches.iter().flat_map(decode).filter(|(offset, _)| offsets.contains(offset)).collect();
+        Some(Log { offsets, epoch_start, entries })
     }
 
     /// Returns the group's offset, and the end of the output that it had written by then.

@@ -28,7 +28,7 @@ use self::checks::Facts;
 use self::reader::Reader;
 use self::testbed::Testbed;
 use super::{Anomaly, Machine, Report};
-use crate::history::History;
+use crate::history::{Excuses, History};
 use crate::random::Random;
 
 const SECOND_US: u64 = 1_000_000;
@@ -46,6 +46,8 @@ pub struct Mirroring {
     /// The `run` commands that the operator has started.
     processes: Vec<testbed::TaskId>,
     facts: Facts,
+    /// Counts what the checks have excused.
+    excuses: Excuses,
     reader: Reader,
 }
 
@@ -66,16 +68,17 @@ impl Mirroring {
             settings,
             processes: Vec::new(),
             facts,
+            excuses: Excuses::default(),
             reader: Reader::default(),
         }
     }
 
-    /// Runs to the end, or to the first anomaly. The report's history is empty.
+    /// Runs to the end, or to the first anomaly. The report's history has no operations.
     #[must_use]
     pub fn run(mut self) -> Report {
         let anomalies = Vec::from_iter(self.run_script().err());
         Report {
-            history: History::default(),
+            history: History { excuses: self.excuses, ..History::default() },
             anomalies,
             crashes: self.testbed.clusters.iter().flat_map(|cluster| &cluster.machines).map(Machine::crashes).sum(),
             restores: self.facts.replaced_copies,

@@ -21,6 +21,7 @@ use super::testbed::TaskId;
 use super::workload::OUTPUT;
 use super::world::{DESTINATION, SOURCE, World};
 use super::{Checked, Mirroring, NAME, SECOND_US};
+use crate::history::{Excuse, Tally};
 
 pub(super) const READER: &str = "reader";
 
@@ -40,6 +41,10 @@ pub(super) struct Progress {
     pub(super) committed: Offset,
     /// The offset at which it has last started, if that was not between the two.
     wrong_start: Option<Offset>,
+    /// Whether the source has lost power since the group's last commit there.
+    pub(super) may_have_lost_commit: bool,
+    /// Whether it has last started before its commit, after such a loss.
+    has_gone_back: bool,
     /// Whether its last fetch was rejected because the copy has failed.
     pub(super) is_turned_away: bool,
 }
@@ -49,8 +54,17 @@ impl Progress {
         self.attempted = self.attempted.max(offset);
     }
 
+    fn on_committed(&mut self, offset: Offset, cluster: usize) {
+        self.committed = offset;
+        self.may_have_lost_commit &= cluster != SOURCE;
+    }
+
     fn start_at(&mut self, position: Offset) {
-        if !(self.committed..=self.attempted).contains(&position) {
+        // A source that loses records loses commits too.
+        self.has_gone_back = self.may_have_lost_commit && position < self.committed;
+        if self.has_gone_back {
+            self.committed = position;
+        } else if !(self.committed..=self.attempted).contains(&position) {
             self.wrong_start = Some(position);
         }
     }
@@ -69,10 +83,11 @@ impl Mirroring {
         self.testbed.kill(task);
         self.testbed.run_for(9 * SECOND_US)?;
 
-        // A source that loses records loses commits too.
-        let is_excused = self.facts.has_source_lost_records;
-        let progress = self.reader.progress.borrow();
-        if progress.wrong_start.is_some() && !is_excused {
+        let mut progress = self.reader.progress.borrow_mut();
+        let exempted = std::mem::take(&mut progress.has_gone_back).into();
+        self.excuses.exemptions().add("wrong-move", Excuse::PowerLoss, Tally { examined: 1, exempted });
+
+        if progress.wrong_start.is_some() {
             return Err(self.testbed.anomaly("wrong-move", format_args!("{progress:?}")));
         }
         Ok(())
@@ -142,7 +157,7 @@ async fn read(world: &World, cluster: usize, progress: &RefCell<Progress>) {
         // A repeated request could arrive after the next commit.
         let results = admin.without_retries().limited_to(Duration::from_secs(3)).commit_offsets(&groups).await;
         if all(results.into_values().flatten().collect()).is_ok() {
-            progress.borrow_mut().committed = end;
+            progress.borrow_mut().on_committed(end, cluster);
         } else {
             world.transport.sleep(Duration::from_secs(9)).await;
         }

@@ -112,7 +112,11 @@ impl Mirroring {
         let cluster = &mut self.testbed.clusters[at];
         cluster.crash_as(0, CrashKind::Power { reorders_dir_entries: false });
         cluster.queue.push(cluster.now + SECOND_US / 2, ScheduledEvent::Boot { machine: 0 });
-        self.testbed.run_for(SECOND_US)
+        self.testbed.run_for(SECOND_US)?;
+
+        // Only now, because the response to a lost commit may still have been on its way.
+        self.reader.progress.borrow_mut().may_have_lost_commit |= at == SOURCE;
+        Ok(())
     }
 
     fn create_topic(&mut self, name: &'static str) -> Checked {

@@ -7,7 +7,7 @@ use ottla_extension::mirror::MirrorId;
 use ottla_extension::tags::BRIEF_RESPONSE_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::PartitionId;
+use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{
@@ -19,8 +19,9 @@ use super::lookups::Committer;
 use super::reads::Visibility;
 use super::{GroupCoordinator, Groups};
 use crate::api::to_batched_group;
+use crate::config::Defaults;
 use crate::context::Context;
-use crate::coordinators::group::offsets::{self, Admission, Offsets, PendingResponse};
+use crate::coordinators::group::offsets::{self, Admission, Membership, Offsets, PendingResponse};
 use crate::coordinators::group::share::Share;
 use crate::interface::event::Cause;
 use crate::interface::input::Request;
@@ -45,7 +46,8 @@ impl GroupCoordinator {
 
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx);
-            let mut response = offsets::fetch_response(body.clone(), request.version, cx.image, offsets);
+            let membership = |id: &str| coordinator.membership_of(id, cx);
+            let mut response = offsets::fetch_response(body.clone(), request.version, cx.image, offsets, membership);
             if BRIEF_RESPONSE_TAG.is_in(&body.unknown_tagged_fields) {
                 coordinator.report_restarts(&mut response, cx);
             }
@@ -85,9 +87,45 @@ impl GroupCoordinator {
         group.members.check_fetch(requested.member_id.as_deref(), requested.member_epoch)?;
         Ok(Some(&group.offsets))
     }
+
+    /// Returns `None` if the group gets no offsets for new partitions.
+    fn membership_of(&self, id: &str, cx: &Context<'_>) -> Option<Membership> {
+        if cx.config.defaults == Defaults::Kafka {
+            return None;
+        }
+
+        let members = &self.group(id, Visibility::Latest, cx).ok()??.members;
+        Some(if !members.is_empty() {
+            Membership::Active
+        } else if members.protocol_type().is_empty() {
+            Membership::Standalone
+        } else {
+            Membership::Stopped
+        })
+    }
+
+    /// Tells the groups that subscribe to a topic that it has grown from `old_count` partitions.
+    pub(crate) fn on_topic_grown(&mut self, topic_id: TopicId, old_count: u32, cx: &mut Context<'_>) {
+        for log in Vec::from_iter(self.shards().map(|(log, _)| log)) {
+            // Ignore the error, which occurs only during shutdown.
+            let _ = self.execute_on(log, cx, |groups, cx| groups.on_topic_grown(topic_id, old_count, cx));
+        }
+    }
 }
 
 impl Groups<'_> {
+    fn on_topic_grown(&mut self, topic_id: TopicId, old_count: u32, cx: &Context<'_>) {
+        let Some(topic) = cx.image.topics.by_id(topic_id) else { return };
+
+        for id in self.state.activity.active() {
+            if let Some(group) = self.state.groups.get_mut(id)
+                && group.members.subscription_filter()(&topic.name)
+            {
+                group.offsets.on_topic_grown(topic, old_count);
+            }
+        }
+    }
+
     /// Takes the topics out of `body`, unless the whole request fails.
     fn commit_offsets(
         &mut self,
@@ -122,7 +160,7 @@ impl Groups<'_> {
         Ok(())
     }
 
-    /// Adds the topics without offsets to the `records` of a commit to the group `id`, and admits their memory.
+    /// Adds what the group `id` consumes without an offset to the `records` of its commit, and admits their memory.
     pub(super) fn prepare_offsets(
         &mut self,
         committer: Committer<'_>,
@@ -133,6 +171,7 @@ impl Groups<'_> {
     ) -> Result<(), ErrorCode> {
         let offsets = self.state.groups.get(id).map(|group| &group.offsets);
         self.shared.lookups.on_commit(committer, id, offsets, records);
+        offsets::mark_known_partitions(offsets, records, cx.image);
         self.admit_offsets(id, offsets, records, request, cx)
     }
 

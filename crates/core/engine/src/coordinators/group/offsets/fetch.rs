@@ -11,8 +11,10 @@
 //! UNSTABLE_OFFSET_COMMIT. The consumer then retries (KIP-447).
 //!
 //! If the partition has lost records since a commit, the response has at most the offset of that loss (ADR 0044).
+//! A partition that is [new](super::new_partitions) to the group has the offset 0.
 
 use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
@@ -25,10 +27,10 @@ use ottla_protocol::messages::offset_fetch_response::{
 };
 use ottla_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 
-use super::{Committed, Offsets};
+use super::{Committed, Membership, Offsets};
 use crate::api::{MAX_OFFSET_FETCH_BYTES, offset_entry_bytes, single_group_offsets, to_batched_group};
 use crate::coordinators::group::brief::BriefResponse;
-use crate::metadata::{Image, TopicIds, Viewer};
+use crate::metadata::{Image, Topic, TopicIds, Viewer};
 
 const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 /// The memory of an offset in a brief response, while that is built and sent.
@@ -46,11 +48,13 @@ fn error_response(group: &OffsetFetchRequestGroup, code: ErrorCode) -> OffsetFet
 }
 
 /// Builds the response to a request. `offsets` looks up a group's offsets, returning `None` for an unknown group.
+/// `membership` returns `None` if new partitions have no offset, as in Apache Kafka.
 pub fn fetch_response<'a>(
     request: OffsetFetchRequest,
     version: i16,
     image: &Image,
     offsets: impl Fn(&OffsetFetchRequestGroup) -> Result<Option<&'a Offsets>, ErrorCode>,
+    membership: impl Fn(&str) -> Option<Membership>,
 ) -> OffsetFetchResponse {
     let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
     let require_stable = request.require_stable;
@@ -59,7 +63,7 @@ pub fn fetch_response<'a>(
     let brief = BriefResponse::requested_by(&request.unknown_tagged_fields);
     let metadata = if brief.is_some() { Metadata::Omitted } else { Metadata::Included };
     let fits = |group: &OffsetFetchRequestGroup, offsets: Option<&Offsets>| match &brief {
-        Some(brief) if group.topics.is_none() => brief.admit(offsets.map_or(0, brief_bytes)),
+        Some(brief) if group.topics.is_none() => brief.admit(offsets.map_or(0, |it| brief_bytes(it, image))),
         Some(_) | None => reserve(group, version, image, offsets, &left),
     };
 
@@ -67,6 +71,13 @@ pub fn fetch_response<'a>(
         Ok(offsets) if !fits(group, offsets) => error_response(group, ErrorCode::MessageTooLarge),
         Ok(offsets) => {
             let mut topics = topics(group, version, image, offsets.unwrap_or(&Offsets::default()), metadata);
+            if let Some(offsets) = offsets
+                && let Some(membership) = membership(&group.group_id)
+            {
+                let start = if group.topics.is_some() { start_requested } else { start_unlisted };
+                topics.iter_mut().for_each(|topic| start(topic, image, offsets, membership));
+            }
+
             if let Some(offsets) = offsets
                 && let Err(code) = topics.iter_mut().try_for_each(|topic| limit_to_losses(topic, image, offsets))
             {
@@ -101,14 +112,53 @@ pub fn fetch_response<'a>(
     single_group_offsets(&group, response, version)
 }
 
+/// Gives the offset 0 to the requested partitions that are new to the group, and have no offset.
+fn start_requested(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets, membership: Membership) {
+    let Some(known) = find_topic(topic, image) else { return };
+
+    // A member can learn of a partition from another broker before this one does.
+    let mut new = offsets.new_partitions(known, image);
+    if membership == Membership::Active {
+        new.end = i32::MAX;
+    }
+
+    for entry in &mut topic.partitions {
+        let is_new = new.contains(&entry.partition_index);
+        if is_new && offsets.get(&known.name, Some(known.id), PartitionId::new(entry.partition_index)).is_none() {
+            entry.committed_offset = 0;
+        }
+    }
+}
+
+/// Adds the new partitions to a list of all offsets in a topic, so that they count toward the group's lag.
+fn start_unlisted(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets, membership: Membership) {
+    let Some(known) = find_topic(topic, image).filter(|_| membership != Membership::Standalone) else { return };
+
+    for index in offsets.new_partitions(known, image) {
+        if offsets.get(&known.name, Some(known.id), PartitionId::new(index)).is_none() {
+            let entry = partition_result(index, None, Metadata::Omitted, ErrorCode::None.code());
+            topic.partitions.push(OffsetFetchResponsePartitions { committed_offset: 0, ..entry });
+        }
+    }
+    topic.partitions.sort_by_key(|entry| entry.partition_index);
+}
+
+/// Returns the most entries that [`start_unlisted`] adds for a group.
+fn new_partition_count(offsets: &Offsets, image: &Image) -> usize {
+    let topics = offsets.iter().filter_map(|(name, _)| image.topics.by_name(name));
+    topics.map(|topic| offsets.new_partitions(topic, image).len()).sum()
+}
+
+fn find_topic<'a>(topic: &OffsetFetchResponseTopics, image: &'a Image) -> Option<&'a Arc<Topic>> {
+    image.topics.by_id(topic.topic_id).or_else(|| image.topics.by_name(&topic.name))
+}
+
 /// Lowers the offsets that refer to lost records, so that the group reads the new records with those offsets.
 ///
 /// # Errors
 /// COORDINATOR_LOAD_IN_PROGRESS, which every client retries, while a new leader has yet to report its loss.
 fn limit_to_losses(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets) -> Result<(), ErrorCode> {
-    let Some(known) = image.topics.by_id(topic.topic_id).or_else(|| image.topics.by_name(&topic.name)) else {
-        return Ok(());
-    };
+    let Some(known) = find_topic(topic, image) else { return Ok(()) };
 
     for entry in topic.partitions.iter_mut().filter(|entry| entry.committed_offset > 0) {
         let id = PartitionId::new(entry.partition_index);
@@ -157,7 +207,8 @@ fn reserve(
     let needed: usize = match &group.topics {
         None => {
             let all = offsets.into_iter().flat_map(Offsets::iter).flat_map(|(_, partitions)| partitions.values());
-            all.map(|committed| bytes(Some(committed)) + committed.uncommitted_topics.held_bytes()).sum()
+            let stored = all.map(|committed| bytes(Some(committed)) + committed.uncommitted_topics.held_bytes());
+            stored.sum::<usize>() + offsets.map_or(0, |offsets| new_partition_count(offsets, image)) * bytes(None)
         }
         Some(topics) => {
             let of_topic = |topic: &OffsetFetchRequestTopics| -> usize {
@@ -174,8 +225,9 @@ fn reserve(
     rest.is_some()
 }
 
-fn brief_bytes(offsets: &Offsets) -> usize {
-    offsets.iter().map(|(name, partitions)| name.len() + partitions.len() * BRIEF_ENTRY_BYTES).sum()
+fn brief_bytes(offsets: &Offsets, image: &Image) -> usize {
+    let stored = offsets.iter().map(|(name, partitions)| name.len() + partitions.len() * BRIEF_ENTRY_BYTES);
+    stored.sum::<usize>() + new_partition_count(offsets, image) * BRIEF_ENTRY_BYTES
 }
 
 fn topics(

@@ -6,6 +6,7 @@
 mod commit;
 mod expiry;
 mod fetch;
+mod new_partitions;
 #[cfg(test)]
 mod tests;
 mod uncommitted;
@@ -15,7 +16,7 @@ use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::loss::KnownLoss;
-use ottla_extension::tags::OWN_COMMIT_TAG;
+use ottla_extension::tags::{KNOWN_PARTITIONS_TAG, OWN_COMMIT_TAG};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
@@ -24,6 +25,7 @@ use ottla_protocol::records::TransactionResult;
 pub use commit::{Admission, PendingResponse, admit};
 pub use expiry::{DueOffset, Retention};
 pub use fetch::fetch_response;
+pub use new_partitions::{Membership, mark_known_partitions};
 pub use uncommitted::TopicNames;
 
 use crate::metadata::Image;
@@ -52,6 +54,8 @@ pub struct Committed {
     pub known_loss: KnownLoss,
     /// Whether a client has committed it while the topic was a mirror's copy.
     pub is_own_in_copy: bool,
+    /// The topic's partition count when the group began to consume it, unless the topic was created with that count.
+    pub known_partitions: Option<u32>,
 }
 
 impl Committed {
@@ -60,6 +64,7 @@ impl Committed {
             uncommitted_topics: TopicNames::read(&value),
             known_loss: KnownLoss::of_commit(&value),
             is_own_in_copy: OWN_COMMIT_TAG.is_in(&value.unknown_tagged_fields),
+            known_partitions: KNOWN_PARTITIONS_TAG.read(&value.unknown_tagged_fields),
             offset: Offset::new(value.offset),
             leader_epoch: LeaderEpoch::from_wire(value.leader_epoch),
             metadata: value.metadata,
@@ -119,6 +124,9 @@ pub struct Offsets {
     committed: Table,
     /// The offsets in each producer's open transaction. They take effect when that transaction commits (KIP-98).
     pending: OrdMap<ProducerId, Table>,
+    /// The former partition counts of the topics that grew while the group subscribed to them without an offset. Only
+    /// its first commit stores them.
+    subscribed_partitions: OrdMap<Arc<str>, (TopicId, u32)>,
     /// The memory of all tables.
     held_bytes: usize,
 }
@@ -138,6 +146,7 @@ impl Offsets {
             );
         }
 
+        self.subscribed_partitions.remove(key.topic.as_str());
         remove(&mut self.committed, &mut self.held_bytes, &key.topic, partition);
         self.pending.retain(|_, table| {
             remove(table, &mut self.held_bytes, &key.topic, partition);

@@ -159,7 +159,7 @@ fn commit_validates_each_partition_independently() {
     assert_eq!(codes(&failed), [vec![16, 3, 12], vec![3], vec![16]]);
     let mut offsets = Offsets::default();
     replayed(&mut offsets, admission.records);
-    let all = fetch_response(fetch(9, None), 9, &both(), |_| Ok(Some(&offsets)));
+    let all = fetch_response(fetch(9, None), 9, &both(), |_| Ok(Some(&offsets)), |_| None);
     let expected = [("orders", 0, 17, "text"), ("returns", 1, 5, "éééé")];
     let expected = expected.map(|(name, index, offset, text)| (name.into(), index, offset, 3, Some(text.into()), 0));
     assert_eq!(rows(&all), expected);
@@ -176,7 +176,7 @@ fn version_10_identifies_topics_by_id() {
     let mut offsets = Offsets::default();
     replayed(&mut offsets, admission.records);
     let requested: &[(&str, Uuid, &[i32])] = &[("", ORDERS, &[0, 1]), ("", unknown, &[0])];
-    let response = fetch_response(fetch(10, Some(requested)), 10, &both(), |_| Ok(Some(&offsets)));
+    let response = fetch_response(fetch(10, Some(requested)), 10, &both(), |_| Ok(Some(&offsets)), |_| None);
     let row = |id: Uuid, index, offset, epoch, code| (id.to_string(), index, offset, epoch, Some(String::new()), code);
     assert_eq!(rows(&response), [row(ORDERS, 0, 17, 3, 0), row(ORDERS, 1, -1, -1, 0), row(unknown, 0, -1, -1, 100)]);
 }
@@ -186,16 +186,22 @@ fn fetch_returns_the_same_offsets_in_every_version() {
     let offsets = committed(&both(), vec![commit(&[("orders", Uuid::ZERO, &[(1, 5, "x")])])]);
     for version in 1..=9 {
         let requested: &[(&str, Uuid, &[i32])] = &[("orders", Uuid::ZERO, &[0, 1])];
-        let response = fetch_response(fetch(version, Some(requested)), version, &both(), |_| Ok(Some(&offsets)));
+        let response =
+            fetch_response(fetch(version, Some(requested)), version, &both(), |_| Ok(Some(&offsets)), |_| None);
         let nothing = ("orders".into(), 0, -1, -1, Some(String::new()), 0);
         assert_eq!(rows(&response), [nothing, ("orders".into(), 1, 5, 3, Some("x".into()), 0)], "version {version}");
         assert_eq!(response.groups.is_empty(), version < 8);
 
-        let unknown = fetch_response(fetch(version, Some(requested)), version, &both(), |_| Ok(None));
+        let unknown = fetch_response(fetch(version, Some(requested)), version, &both(), |_| Ok(None), |_| None);
         assert!(rows(&unknown).iter().all(|row| row.2 == -1 && row.5 == 0), "version {version}");
 
-        let rejected =
-            fetch_response(fetch(version, Some(requested)), version, &both(), |_| Err(ErrorCode::NotCoordinator));
+        let rejected = fetch_response(
+            fetch(version, Some(requested)),
+            version,
+            &both(),
+            |_| Err(ErrorCode::NotCoordinator),
+            |_| None,
+        );
         let partitions = rows(&rejected).iter().map(|row| row.5).collect::<Vec<_>>();
         let of_group = rejected.groups.first().map(|group| group.error_code);
         let expected = match version {
@@ -213,10 +219,10 @@ fn offsets_do_not_apply_to_a_recreated_topic() {
     let recreated = image(&[("orders", RETURNS)]);
     let requested: &[(&str, Uuid, &[i32])] = &[("orders", Uuid::ZERO, &[0])];
     let find = |_: &OffsetFetchRequestGroup| Ok(Some(&offsets));
-    assert_eq!(rows(&fetch_response(fetch(9, Some(requested)), 9, &recreated, find))[0].2, -1);
-    assert_eq!(rows(&fetch_response(fetch(9, None), 9, &recreated, find)), []);
+    assert_eq!(rows(&fetch_response(fetch(9, Some(requested)), 9, &recreated, find, |_| None))[0].2, -1);
+    assert_eq!(rows(&fetch_response(fetch(9, None), 9, &recreated, find, |_| None)), []);
     // If the topic was deleted but not re-created, the offset is still returned.
-    assert_eq!(rows(&fetch_response(fetch(9, None), 9, &image(&[]), find))[0].2, 17);
+    assert_eq!(rows(&fetch_response(fetch(9, None), 9, &image(&[]), find, |_| None))[0].2, 17);
 }
 
 #[test]

@@ -135,16 +135,16 @@ fn with_acls_a_dead_letter_has_a_copy_unless_a_stranger_could_read_it() {
 }
 
 #[test]
-fn a_new_group_starts_at_the_records_that_a_topic_holds_for_it() {
-    for (hold, reset, expected) in [(GROUP, None, 2), (GROUP, Some("latest"), 0), ("other,*", None, 0)] {
+fn a_new_group_starts_at_the_first_record() {
+    let cases = [("ottla", None, 2), ("ottla", Some("latest"), 0), ("kafka", None, 0), ("kafka", Some("earliest"), 2)];
+    for (defaults, reset, expected) in cases {
         let configs = Vec::from_iter(reset.map(|reset| ("share.auto.offset.reset", reset)));
-        let (mut m, log) = start_with_defaults(&[], &configs);
-        m.configure_topic("jobs", "ottla.retention.hold.groups", hold);
+        let (mut m, log) = start_with_defaults(&[("ottla.defaults", defaults)], &configs);
         append(&mut m, 0, 2);
         initialize(&mut m, log, 2, -1);
 
         let delivered: i64 = Member::new(1, log).fetch(&mut m).iter().map(|(first, last, _)| last - first + 1).sum();
-        assert_eq!(delivered, expected, "{hold} {reset:?}");
+        assert_eq!(delivered, expected, "{defaults} {reset:?}");
     }
 }
 
