@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use super::cluster::{Hold, Loss, Queue};
+use super::items::{Item, assert_items};
 use super::node::StoredNode;
 use crate::testkit::{exit, poll_until};
 
-/// An item of a command's JSON output. Only its fields are compared, because later versions may print more.
-type Item = Map<String, Value>;
-
-/// A fixture's `contents.json`.
+/// A fixture's `contents.json`. Older fixtures lack the fields that have a default.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Contents {
@@ -25,6 +24,15 @@ pub(super) struct Contents {
     passwords: BTreeMap<String, String>,
     acls: Vec<Item>,
     quotas: Vec<Item>,
+    /// What the copies of a mirror have before its promotion.
+    #[serde(default)]
+    pub(super) readable_copies: BTreeMap<String, Topic>,
+    #[serde(default)]
+    pub(super) holds: Vec<Hold>,
+    #[serde(default)]
+    pub(super) losses: Vec<Loss>,
+    #[serde(default)]
+    pub(super) queues: Vec<Queue>,
 }
 
 #[derive(Deserialize)]
@@ -114,21 +122,4 @@ fn is_stable(topic: &Value) -> bool {
 fn latest_per_key<T>(records: Vec<T>, key_of: impl Fn(&T) -> String) -> Vec<T> {
     let by_key = BTreeMap::from_iter(records.into_iter().map(|record| (key_of(&record), record)));
     by_key.into_values().collect()
-}
-
-/// Asserts that two lists have the same items, in any order.
-#[track_caller]
-fn assert_items(what: &str, found: &[Value], expected: &[Item]) {
-    assert_eq!(found.len(), expected.len(), "the number of {what}");
-    let Some(first) = expected.first() else { return };
-
-    let describe = |item: &Item| Vec::from_iter(first.keys().map(|key| format!("{key}={}", item[key]))).join(" ");
-    let mut found = Vec::from_iter(found.iter().map(|item| describe(item.as_object().unwrap())));
-    let mut expected = Vec::from_iter(expected.iter().map(describe));
-    found.sort();
-    expected.sort();
-
-    for (found, expected) in found.iter().zip(&expected) {
-        assert_eq!(found, expected, "{what}");
-    }
 }

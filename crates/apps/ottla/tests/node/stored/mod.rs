@@ -1,7 +1,9 @@
 //! Opens what earlier versions have stored. `testdata/stored/README.md` describes the fixtures.
 
+mod cluster;
 mod contents;
 mod fixture;
+mod items;
 mod node;
 
 use std::fs;
@@ -25,6 +27,26 @@ fn a_killed_secure_node_keeps_its_transactions_schemas_users_and_acls() {
 
         fixture.contents.assert_in(&node);
         fixture.contents.assert_logins(&node);
+    }
+}
+
+#[test]
+fn a_killed_cluster_keeps_its_holds_losses_and_share_groups() {
+    for fixture in Fixture::all("cluster") {
+        let contents = &fixture.contents;
+        assert!(!contents.holds.is_empty() && !contents.losses.is_empty() && !contents.queues.is_empty());
+        let cluster = fixture.start("data", &["--secure", "--nodes", "3"]);
+
+        // The comparison proves a hold only after retention has had the chance to delete its records.
+        contents.holds.iter().for_each(|hold| hold.await_retention(&cluster));
+        contents.assert_in(&cluster);
+        contents.assert_logins(&cluster);
+        contents.losses.iter().for_each(|loss| loss.assert_in(&cluster));
+        contents.queues.iter().for_each(|queue| queue.assert_in(&cluster));
+
+        // These come last, because they move the groups.
+        contents.holds.iter().for_each(|hold| hold.assert_ends_once_read(&cluster));
+        contents.queues.iter().for_each(|queue| queue.assert_delivers_only_pending_jobs(&cluster));
     }
 }
 
@@ -68,6 +90,10 @@ fn a_mirror_continues_with_its_settings_and_positions() {
     for fixture in Fixture::all("mirror") {
         let source = fixture.start("source", &[]);
         let destination = fixture.start("data", &[]);
+
+        for (name, copy) in &fixture.contents.readable_copies {
+            copy.assert_in(&destination, name);
+        }
 
         let promotion = destination.run(&format!("mirror promote shop --settle 100ms {}", source.source_flags()));
 
