@@ -12,6 +12,8 @@ export interface ClusterOptions {
   init?: string | URL;
   /** Broker properties. */
   properties?: Record<string, string | number | boolean>;
+  /** Gives the other properties Apache Kafka's defaults instead of Ottla's. */
+  kafkaDefaults?: boolean;
   /** Requires TLS, a login and ACLs. */
   secure?: boolean;
   /** Environment variables for the nodes, which inherit only PATH, TMPDIR, LD_LIBRARY_PATH and RUST_BACKTRACE. */
@@ -55,8 +57,10 @@ export class Cluster {
 
   /** Starts a cluster, and resolves when it is ready. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
-    const { nodes = 1, init, properties = {}, secure = false, env = {} } = options;
-    const args = [`--nodes=${nodes}`, ...Object.entries(properties).map(([key, value]) => `--set=${key}=${value}`)];
+    const { nodes = 1, init, properties = {}, kafkaDefaults = false, secure = false, env = {} } = options;
+    const args = [`--nodes=${nodes}`];
+    if (kafkaDefaults) args.push("--set=ottla.defaults=kafka");
+    args.push(...Object.entries(properties).map(([key, value]) => `--set=${key}=${value}`));
     if (init !== undefined) args.push(`--init=${typeof init === "string" ? init : fileURLToPath(init)}`);
     if (secure) args.push("--secure");
     const child = new OttlaProcess(args, env);

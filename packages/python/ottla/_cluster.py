@@ -45,16 +45,20 @@ class Cluster:
         nodes: int = 1,
         init: str | os.PathLike[str] | None = None,
         properties: Mapping[str, str | int] | None = None,
+        kafka_defaults: bool = False,
         secure: bool = False,
         env: Mapping[str, str] | None = None,
     ) -> None:
         """Starts the cluster, and returns when it is ready.
 
-        `init` is a YAML or JSON file that declares the contents, and `properties` are broker properties. `secure`
-        requires TLS, a login and ACLs. `env` has environment variables for the nodes, which inherit only PATH, TMPDIR,
-        LD_LIBRARY_PATH and RUST_BACKTRACE.
+        `init` is a YAML or JSON file that declares the contents, and `properties` are broker properties.
+        `kafka_defaults` gives the other properties Apache Kafka's defaults instead of Ottla's. `secure` requires TLS, a
+        login and ACLs. `env` has environment variables for the nodes, which inherit only PATH, TMPDIR, LD_LIBRARY_PATH
+        and RUST_BACKTRACE.
         """
         arguments = [f"--nodes={nodes}"]
+        if kafka_defaults:
+            arguments.append("--set=ottla.defaults=kafka")
         arguments += [f"--set={key}={value}" for key, value in (properties or {}).items()]
         if init is not None:
             arguments.append(f"--init={os.fspath(init)}")

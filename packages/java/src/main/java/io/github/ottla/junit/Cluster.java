@@ -64,6 +64,11 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
+        /** Gives the properties that are not set Apache Kafka's defaults instead of Ottla's. */
+        public Builder kafkaDefaults() {
+            return properties("ottla.defaults=kafka");
+        }
+
         /** Requires TLS, a login and ACLs. */
         public Builder secure() {
             args.add("--secure");

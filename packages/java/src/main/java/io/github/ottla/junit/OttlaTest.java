@@ -48,6 +48,9 @@ public @interface OttlaTest {
      */
     String brokerPropertiesLocation() default "";
 
+    /** Whether the broker properties that are not set have Apache Kafka's defaults instead of Ottla's. */
+    boolean kafkaDefaults() default false;
+
     /** A Spring property that receives the bootstrap servers. The default one always does. */
     String bootstrapServersProperty() default "spring.kafka.bootstrap-servers";
 

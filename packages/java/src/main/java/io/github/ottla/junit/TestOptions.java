@@ -23,6 +23,9 @@ record TestOptions(OttlaTest annotation, UnaryOperator<String> resolver) {
         if (Arrays.stream(annotation.ports()).anyMatch(port -> port != 0)) {
             builder.port(firstPort());
         }
+        if (annotation.kafkaDefaults()) {
+            builder.kafkaDefaults();
+        }
         brokerProperties().forEach((key, value) -> builder.properties(key + "=" + value));
         StringJoiner topics = new StringJoiner(",");
         for (String topic : topics()) {
