@@ -35,8 +35,8 @@ def test_random_faults(load_clients, partitionable_network, directory, options, 
 @pytest.mark.soak
 @pytest.mark.needs("linux", "root")
 def test_checks_detect_loss(kafka, partitionable_network, directory):
-    """With acks=1, an isolated leader acknowledges records that its successor does not have."""
-    cluster = Cluster(directory, [], ["ottla"] * 3, partitionable_network)
+    """With acks=1 and no flushes, an isolated leader acknowledges records that its successor does not have."""
+    cluster = Cluster(directory, [], ["ottla"] * 3, partitionable_network, {"ottla.flush.before.ack": "false"})
     with Runner(directory, cluster, ["java"], acks="1") as runner:
         runner.start()
         with pytest.raises(Violations):
@@ -47,15 +47,9 @@ def test_checks_detect_loss(kafka, partitionable_network, directory):
 
 def isolate_until_replaced(runner, node):
     """`faults.isolate` ends when all partitions accept writes, which with acks=1 is before any failover."""
-    peer = next(other for other in runner.cluster.nodes if other is not node)
-
-    def check_replaced():
-        _, partitions = runner.cluster.metadata(peer)
-        return any(leader == node.number for leader, _, _ in partitions.values()) and f"{node} is still a leader"
-
     with runner.cluster.network.block(faults.links_of(runner, node)):
         runner.wait_for_records(f"while {node} is isolated")
-        runner.wait(check_replaced, f"while {node} is isolated")
+        faults.wait_until_replaced(runner, node)
 
 
 @pytest.mark.parametrize(

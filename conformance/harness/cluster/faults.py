@@ -72,6 +72,17 @@ def isolate(runner, node):
     block(runner, links_of(runner, node), f"while {node} is isolated")
 
 
+def wait_until_replaced(runner, node):
+    """Waits until the other nodes lead all partitions of an isolated node."""
+    peer = next(other for other in runner.cluster.nodes if other is not node)
+
+    def check_replaced():
+        _, partitions = runner.cluster.metadata(peer)
+        return any(leader == node.number for leader, _, _ in partitions.values()) and f"{node} is still a leader"
+
+    runner.wait(check_replaced, f"while {node} is isolated")
+
+
 def drop_inbound(runner, node):
     """Drops the packets that other nodes send to the node."""
     block(runner, [(other, node.number) for other in others(runner, node)], f"while packets to {node} are dropped")
