@@ -234,6 +234,8 @@ def measure(cell: Callable[[Steps, int], None], count: int, node: brokers.Broker
     if isinstance(node, Node):
         (node.dir / "store").mkdir()
         node.settings["ottla.remote.storage.url"] = node.dir / "store"
+        # Only the step that measures the backup turns it on.
+        node.settings["ottla.backup.interval.ms"] = 0
 
     with node:
         node.wait_until_serving()

@@ -29,7 +29,7 @@ def test_delivery_guarantees(drill):
     Writing(drill, "bank", "payments", {"transactional.id": "bank"}).start()
     reader = Reading(drill, CLIENT, "payments", {"isolation.level": "read_uncommitted"}).start()
 
-    drill.expect("acks_0", saying=CLIENT)
+    drill.expect("acks_0", saying="reach topic acks_0")
     for kind in ("acks_0", "acks_1"):
         drill.follow(drill.expect(kind, client=CLIENT), setting(writers[kind]))
     problem = drill.expect("not_idempotent", client=CLIENT)

@@ -58,7 +58,7 @@ def start_cluster(terminal):
     for node in (2, 3):
         terminal.run(f"{START} --join node-1:9092 --set node.id={node}")
     terminal.run("ottla cluster health")
-    terminal.run("ottla config set --cluster ottla.backup.interval.ms=1h")
+    terminal.run("ottla config set --cluster ottla.backup.interval.ms=1h --yes")
 
     terminal.run("ottla topic create customers -p 1 -c cleanup.policy=compact")
     terminal.run(f"{PRODUCE} customers --key-sep = 42={PERSON} 43={OTHER}")

@@ -19,7 +19,9 @@ MAX_SECONDS = 2 * DATA_BYTES // BYTES_PER_SECOND
 
 
 def new_cluster(directory, cleanup, settings):
-    return cleanup.enter_context(Cluster(directory, ["ottla"], SINGLE_NODE_SETTINGS | settings))
+    # A test turns backups on once it has written the records.
+    settings = SINGLE_NODE_SETTINGS | {"ottla.backup.interval.ms": 0} | settings
+    return cleanup.enter_context(Cluster(directory, ["ottla"], settings))
 
 
 def slow_proxy(server):

@@ -31,7 +31,7 @@ def start_cluster(terminal):
     # Each node leads one partition.
     for topic in ("orders", "payments"):
         terminal.run(f"ottla topic create {topic} -p 3 -r 3")
-    terminal.run("ottla config set --cluster ottla.backup.interval.ms=1h")
+    terminal.run("ottla config set --cluster ottla.backup.interval.ms=1h --yes")
     terminal.run("ottla backup now")
 
 

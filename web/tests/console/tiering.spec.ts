@@ -9,6 +9,7 @@ test("a tiered topic shows where its records are, a search finds one, and its de
   const store = mkdtempSync(join(tmpdir(), "ottla-store-"));
   const settings = [
     `ottla.remote.storage.url=${store}`,
+    "ottla.backup.interval.ms=0",
     "log.retention.check.interval.ms=100",
     "rlmm.config.remote.log.metadata.topic.num.partitions=1",
   ];

@@ -31,7 +31,7 @@ impl DryRun {
     /// Returns whether the command must stop because this is a dry run. If so, prints a note that nothing was changed.
     pub(crate) fn stops(self, cx: &Context) -> bool {
         if self.dry_run {
-            cx.describe_cluster().into_iter().for_each(|cluster| cx.note(cluster));
+            cx.note_cluster();
             cx.missing_brokers().into_iter().for_each(|missing| cx.warn(missing));
             cx.note("Dry run: nothing was changed.");
         }
@@ -40,7 +40,12 @@ impl DryRun {
 
     /// Approves a plan that needs no confirmation. Returns `None` in a dry run.
     pub(crate) fn approve<P>(self, cx: &Context, plan: P) -> Option<Approved<P>> {
-        (!self.stops(cx)).then(|| Approved::without_review(plan))
+        if self.stops(cx) {
+            return None;
+        }
+
+        cx.note_cluster();
+        Some(Approved::without_review(plan))
     }
 }
 
@@ -104,14 +109,13 @@ impl Confirm {
         }
 
         cx.end_wait();
-        match cx.describe_cluster() {
-            Some(cluster) if self.yes => cx.note(cluster),
+        if self.yes {
+            cx.note_cluster();
+        } else {
             // Even with `--quiet`, because it is a part of the question.
-            Some(cluster) => write_diagnostic(&printable(&cluster)),
-            None => {}
-        }
-
-        if !self.yes {
+            if let Some(cluster) = cx.describe_cluster() {
+                write_diagnostic(&printable(&cluster));
+            }
             prompt(question.as_ref())?;
         }
 

@@ -309,6 +309,13 @@ impl Context {
         Some(self.args.connection.describe(connection))
     }
 
+    /// Prints [`Self::describe_cluster`] as a note.
+    pub(crate) fn note_cluster(&self) {
+        if let Some(cluster) = self.describe_cluster() {
+            self.note(cluster);
+        }
+    }
+
     /// Returns the flags that make a suggested command act on the same cluster.
     pub(crate) fn cluster_flags(&self) -> Result<String> {
         Ok(self.args.connection.flags(self.connection()?))

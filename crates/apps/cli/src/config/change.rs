@@ -169,6 +169,7 @@ async fn apply(
     } else {
         Approved::without_review(plan).apply(&admin).await.map_err(explain)?;
         cx.print(&report)?;
+        cx.note_cluster();
     }
 
     // No request can begin the hold again.

@@ -190,7 +190,9 @@ fn diagnose(hops: &[Hop]) -> Option<Error> {
     let hint = match (broker_id, failure.step) {
         (_, Step::Tls) => "check security.protocol and the ssl.* properties against this listener".to_owned(),
         (_, Step::Sasl) => "check security.protocol, sasl.mechanism and the credentials".to_owned(),
-        (_, Step::Kafka) => "check that this is the port for Kafka clients; for TLS, set security.protocol".to_owned(),
+        (_, Step::Kafka) => "check that this is the port for Kafka clients; for TLS, set security.protocol; from a \
+                             public address, see ottla.trusted.networks"
+            .to_owned(),
         (_, Step::Metadata) => {
             "check that this is a broker listener, not a controller's; for SASL, set security.protocol".to_owned()
         }

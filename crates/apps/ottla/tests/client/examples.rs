@@ -144,6 +144,10 @@ fn run_documents(paths: &[&str]) {
     let mut examples = Vec::new();
     for (path, text) in paths.iter().zip(&texts) {
         let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
+        // A command stands in for the queue's workers, which create its group.
+        let worker = "ottla consume jobs --share-group workers --limit 1";
+        let lines = lines.map(|line| if line.ends_with("--example worker -- $name & done") { worker } else { line });
+
         let own: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
         assert!(!own.is_empty(), "{path} has no examples");
         examples.extend(own);

@@ -92,6 +92,7 @@ fn a_plan_names_its_profile_and_address() {
         format!("topic delete {topic} --quiet --profile production"),
         format!("topic delete {topic} --dry-run"),
         format!("topic add-partitions {topic} --add 1 --yes"),
+        format!("config set --topic {topic} retention.ms=-1"),
         format!("topic delete {topic} --yes"),
     ] {
         let outcome = run(&home, &[], &line);

@@ -23,7 +23,7 @@ fn start(store: &TempDir, args: &[&str]) -> Node {
 fn requests_return_once_they_are_served_and_otherwise_name_the_obstacle() {
     let store = TempDir::new("store");
     let data = TempDir::new("data");
-    let node = start(&store, &["--data", &data.join("1"), "--controller-port=0"]);
+    let node = start(&store, &["--data", &data.join("1"), "--controller-port=0", "--set=ottla.backup.interval.ms=0"]);
     let client = |line: &str, code, text| expect(&format!("{line} -b {}", node.kafka), code, text);
     let plan = format!("restore {} --dry-run", store.path().display());
     for line in ["backup", "backup status", "backup now", "backup purge --yes"] {
@@ -63,7 +63,6 @@ fn no_object_has_a_dynamic_password_and_a_restore_names_it() {
     let node = start(&store, &["--data", &data.join("source")]);
     let client = |line: &str| expect(&format!("{line} -b {}", node.kafka), exit::SUCCESS, "");
     client("config set --broker 1 listener.name.plaintext.ssl.key.password=hunter2 --force --yes");
-    client("config set --cluster ottla.backup.interval.ms=1h");
     client("backup now");
 
     assert!(is_stored(&store, "ssl.key.password") && !is_stored(&store, "hunter2"));

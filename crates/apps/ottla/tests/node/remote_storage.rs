@@ -138,7 +138,7 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
     // The backup would hold the segments.
     fs::remove_dir_all(site.0.join("bucket/ottla")).unwrap();
     // A tiered topic does not inherit compaction, which would end its tiering.
-    let node = site.start("source", &["--set=log.cleanup.policy=compact,delete"]);
+    let node = site.start("source", &["--set=log.cleanup.policy=compact,delete", "--set=ottla.backup.interval.ms=0"]);
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
     // The time lag needs a remote record.
     assert_eq!(run(&node, &["group", "seek", "late", "--create", "--to", "0", "-t", "tiered", "--yes"]).0, 0);

@@ -23,6 +23,7 @@ impl Site {
         let args = [
             "--ephemeral",
             &format!("--set=ottla.remote.storage.url={}", dir.join("bucket")),
+            "--set=ottla.backup.interval.ms=0",
             "--set=log.retention.check.interval.ms=100",
             "--set=log.cleaner.backoff.ms=100",
             "--set=remote.log.manager.task.interval.ms=100",
@@ -127,6 +128,23 @@ fn segments(dir: &Path) -> Vec<PathBuf> {
     }
     found.sort();
     found
+}
+
+#[test]
+fn a_restored_group_starts_at_the_beginning_of_the_partitions_that_were_new_to_it() {
+    let site = Site::start();
+    site.run("topic create orders -p 1");
+    site.run("group seek early --create -t orders --to @latest --yes");
+    site.run("topic add-partitions orders --total 2 --yes");
+    site.run("group seek late --create -t orders -p 0 --to @latest --yes");
+    site.run("produce orders -p 1 a");
+    site.await_backup();
+
+    site.run(&site.delete("orders"));
+
+    let offset = |group| site.json(&format!("group seek {group} -t orders -p 1 --to @latest --dry-run"))[0].take();
+    assert_eq!(offset("early")["committed_offset"], 0);
+    assert_eq!(offset("late")["committed_offset"], Value::Null);
 }
 
 #[test]

@@ -142,9 +142,9 @@ fn partition_data(high_watermark: i64, log_start_offset: i64) -> PartitionData {
     PartitionData { high_watermark, log_start_offset, ..Default::default() }
 }
 
-/// Appends one record to partition 0 of `orders`, with `acks=1`.
+/// Appends one record to partition 0 of `orders`, without waiting for its commit.
 fn produce(cluster: &mut Cluster) {
-    cluster.node.request(9, produce_request(1));
+    cluster.node.send(9, produce_request(0));
 }
 
 fn produce_request(acks: i16) -> ProduceRequest {

@@ -144,7 +144,7 @@ impl Finding for NoBackup {
             |value: &str| Command::new("config set").flag("--cluster").arg(format!("ottla.backup.interval.ms={value}"));
 
         let remedy = if self.has_store {
-            Remedy::run("Back up to the store that tiering uses:", set("5m"))
+            Remedy::run("Give all nodes the store. If it has tiered topics, also turn backups on:", set("5m"))
         } else {
             Remedy::advise("Restart each node with ottla.remote.storage.url set to a bucket or a shared directory.")
         };

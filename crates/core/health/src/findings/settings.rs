@@ -1,6 +1,8 @@
 //! Settings of applications that are risky, but may be intended.
 
+use ottla_text::abbreviate;
 use ottla_text::shell::Command;
+use ottla_usage::{Client, ProducedTopic};
 
 use super::clients::Clients;
 use crate::finding::Finding;
@@ -34,7 +36,17 @@ impl Finding for Throttled {
 }
 
 pub(crate) struct Acks0 {
-    pub(crate) clients: Clients,
+    clients: Clients,
+    /// These identify a client without an id, as kafka-go's is by default.
+    addresses: Vec<String>,
+    topic: String,
+}
+
+impl Acks0 {
+    pub(crate) fn new(client: &Client, writes: &ProducedTopic) -> Self {
+        let addresses = client.addresses.iter().cloned().collect();
+        Self { clients: Clients::only(client), addresses, topic: writes.topic.clone() }
+    }
 }
 
 impl Finding for Acks0 {
@@ -48,7 +60,11 @@ impl Finding for Acks0 {
     }
 
     fn sentence(&self) -> String {
-        format!("With acks=0, {} does not learn whether its records arrive, and loses them silently.", self.clients)
+        let Self { clients, addresses, topic } = self;
+        let place = if addresses.is_empty() { String::new() } else { format!(" at {}", abbreviate(addresses)) };
+        format!(
+            "With acks=0, {clients}{place} does not learn whether its records reach topic {topic}, and can lose them."
+        )
     }
 
     fn remedy(&self) -> Remedy {

@@ -46,8 +46,8 @@ pub(super) fn check_unacknowledged(clients: &[Client], problems: &mut Vec<Proble
     for client in clients {
         let mut recent =
             client.produces.iter().filter(|it| it.last_used_ms >= client.reported_at_ms - FAILURE_WINDOW_MS);
-        if recent.any(ProducedTopic::is_unacknowledged) {
-            problems.push(Problem::new(Acks0 { clients: Clients::only(client) }));
+        if let Some(writes) = recent.find(|writes| writes.is_unacknowledged()) {
+            problems.push(Problem::new(Acks0::new(client, writes)));
         }
     }
 }
@@ -57,8 +57,8 @@ fn check_writes(client: &Client, problems: &mut Vec<Problem>) {
     let recent =
         Vec::from_iter(client.produces.iter().filter(|it| it.last_used_ms >= last_write_ms - WRITES_WINDOW_MS));
 
-    if recent.iter().any(|writes| writes.is_unacknowledged()) {
-        problems.push(Problem::new(Acks0 { clients: Clients::only(client) }));
+    if let Some(writes) = recent.iter().find(|writes| writes.is_unacknowledged()) {
+        problems.push(Problem::new(Acks0::new(client, writes)));
     }
     if recent.iter().any(|writes| writes.has_leader_only_acks) {
         problems.push(Problem::new(Acks1 { clients: Clients::only(client) }));

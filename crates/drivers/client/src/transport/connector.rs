@@ -185,7 +185,10 @@ impl Connector {
     /// plaintext by sending an alert or by closing the connection.
     pub(crate) fn explain_first_failure(&self, error: ConnectionError) -> ConnectionError {
         if self.tls.is_none() && matches!(error.failure, ConnectionFailure::Lost | ConnectionFailure::NotKafka) {
-            error.with_hint(Some("if the listener uses TLS, set security.protocol to SSL or SASL_SSL"))
+            error.with_hint(Some(
+                "if the listener uses TLS, set security.protocol to SSL or SASL_SSL; without authentication, Ottla \
+                 serves a public address only if ottla.trusted.networks lists it",
+            ))
         } else {
             error
         }

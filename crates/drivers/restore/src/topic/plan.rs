@@ -32,6 +32,8 @@ pub struct TopicRestore {
     pub deletion: Option<Deletion>,
     /// In that case, the partitions with the groups' offsets as they were before the deletion.
     earlier_offsets: OrdMap<LogId, PartitionPlan>,
+    /// The number of partitions with which the topic was created. It may be `None` if the topic has not grown.
+    original_partition_count: Option<u32>,
 }
 
 /// A group that has consumed the topic.
@@ -73,11 +75,17 @@ impl TopicRestore {
         // The other topics keep their records, so unlike those of a cluster, these offsets can be the latest ones.
         partitions.extend(plan_topics(backup, &point, offset_topics(&source)).await?);
         let mut earlier_offsets = OrdMap::new();
+        let mut original_partition_count = topic.original_partition_count();
         if let Some(entry) = deletion.as_ref().and_then(|deletion| deletion.offsets_entry)
             && let Some(earlier) = backup.load_earlier(&point, entry).await?
         {
             for (_, plan) in plan_topics(backup, &earlier, offset_topics(&source)).await? {
                 earlier_offsets.insert(plan.log, plan);
+            }
+
+            // The description of a deleted topic does not say which partitions were added to it.
+            if let Some(before) = read_source(backup, &earlier).await?.image().topics.by_id(topic.id) {
+                original_partition_count = before.original_partition_count().or(Some(before.partition_count()));
             }
         }
 
@@ -90,7 +98,7 @@ impl TopicRestore {
             partitions,
             config: config.clone(),
         };
-        Ok(Self { restore, topic, deletion, earlier_offsets })
+        Ok(Self { restore, topic, deletion, earlier_offsets, original_partition_count })
     }
 
     /// Checks that a topic with this name can be restored on its own.
@@ -238,7 +246,7 @@ impl TopicRestore {
     /// A deletion removes the offsets of all groups. So for a deleted topic, this adds the later commits to the offsets
     /// that the groups had shortly before.
     async fn read_offsets(&self, internal: &Topic, plan: &PartitionPlan) -> Result<Replay<'_>, RestoreError> {
-        let mut replay = Replay::new(&self.topic, &internal.name);
+        let mut replay = Replay::new(&self.topic, self.original_partition_count, &internal.name);
         if self.deletion.is_some() {
             let earlier = self.earlier_offsets.get(&plan.log);
             if let Some(earlier) = earlier {

@@ -6,6 +6,7 @@ use ottla_collections::OrdMap;
 use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
 use ottla_engine::restore::limit_to_losses;
 use ottla_extension::loss::KnownLoss;
+use ottla_extension::tags::KNOWN_PARTITIONS_TAG;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches};
@@ -25,15 +26,20 @@ struct Change {
     commit: Option<Commit>,
     /// False if the record has only the name, which a later topic may have too.
     has_topic_id: bool,
+    /// The first partition that is new to the group (ADR 0052), if the topic has grown.
+    first_new_partition: Option<u32>,
 }
 
 /// The replay of one partition of `__consumer_offsets` or `__share_group_state`.
 #[derive(Debug)]
 pub(super) struct Replay<'a> {
     topic: &'a Topic,
+    original_partition_count: Option<u32>,
     pub(super) is_share_state: bool,
     /// The latest changes, with the offsets of their records.
     latest: OrdMap<(String, i32), (Offset, Option<Commit>)>,
+    /// The first new partition of each group, according to its latest commit.
+    first_new_partitions: OrdMap<String, u32>,
     /// The changes of open transactions.
     pending: OrdMap<ProducerId, Vec<(Offset, Change)>>,
     /// The records from this offset on may follow the topic's deletion.
@@ -41,9 +47,17 @@ pub(super) struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    pub(super) fn new(topic: &'a Topic, internal_topic: &str) -> Self {
+    pub(super) fn new(topic: &'a Topic, original_partition_count: Option<u32>, internal_topic: &str) -> Self {
         let is_share_state = internal_topic == SHARE_STATE_TOPIC;
-        Self { topic, is_share_state, latest: OrdMap::new(), pending: OrdMap::new(), only_commits_from: None }
+        Self {
+            topic,
+            original_partition_count,
+            is_share_state,
+            latest: OrdMap::new(),
+            first_new_partitions: OrdMap::new(),
+            pending: OrdMap::new(),
+            only_commits_from: None,
+        }
     }
 
     /// Keeps the positions, and expects a later copy of the log from its start. From `offset` on, only the commits that
@@ -104,15 +118,31 @@ impl<'a> Replay<'a> {
     }
 
     /// Returns the position of each group in each partition. Open transactions count as aborted.
+    ///
+    /// The restored topic is created with all its partitions, so a group needs a commit in those that were new to it.
     pub(super) fn finish(self) -> impl Iterator<Item = (String, PartitionId, Commit)> {
-        self.latest
-            .into_iter()
-            .filter_map(|((group, index), (_, commit))| Some((group, PartitionId::new(index), commit?)))
+        let mut positions = OrdMap::new();
+        let mut groups = self.first_new_partitions;
+        for ((group, index), (_, commit)) in self.latest {
+            let Some(commit) = commit else { continue };
+
+            let new_partitions = groups.remove(&group).map_or(0..0, |first| first..self.topic.partition_count());
+            for new in new_partitions {
+                let start = Commit { offset: Offset::ZERO, metadata: String::new() };
+                positions.insert((group.clone(), new.cast_signed()), start);
+            }
+            positions.insert((group, index), commit);
+        }
+
+        positions.into_iter().map(|((group, index), commit)| (group, PartitionId::new(index), commit))
     }
 
     /// As in the coordinator, the later record wins, even if the earlier one's transaction commits after it.
     fn apply(&mut self, at: Offset, change: Change) {
         if self.latest.get(&change.key).is_none_or(|(latest, _)| *latest < at) {
+            if let Some(first) = change.first_new_partition {
+                self.first_new_partitions.insert(change.key.0.clone(), first);
+            }
             self.latest.insert(change.key, (at, change.commit));
         }
     }
@@ -123,15 +153,19 @@ impl<'a> Replay<'a> {
             GroupRecord::OffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
                 let has_topic_id = value.as_ref().is_some_and(|it| !it.topic_id.is_zero());
+                let first_new_partition = value.as_ref().and_then(|value| {
+                    KNOWN_PARTITIONS_TAG.read(&value.unknown_tagged_fields).or(self.original_partition_count)
+                });
+
                 let commit = value.and_then(|value| {
                     let known = KnownLoss::of_commit(&value);
                     commit(limit_to_losses(self.topic, key.partition, value.offset, known), value.metadata)
                 });
-                Some(Change { key: (key.group, key.partition), commit, has_topic_id })
+                Some(Change { key: (key.group, key.partition), commit, has_topic_id, first_new_partition })
             }
             GroupRecord::LegacyOffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let commit = value.and_then(|it| commit(it.offset, it.metadata));
-                Some(Change { key: (key.group, key.partition), commit, has_topic_id: false })
+                Some(Change { key: (key.group, key.partition), commit, has_topic_id: false, first_new_partition: None })
             }
             _ => None,
         }
@@ -141,12 +175,22 @@ impl<'a> Replay<'a> {
         match record {
             ShareStateRecord::Snapshot(key, value) if key.topic_id == self.topic.id => {
                 let commit = value.and_then(|it| commit(it.start_offset, String::new()));
-                Some(Change { key: (key.group_id, key.partition), commit, has_topic_id: true })
+                Some(Change {
+                    key: (key.group_id, key.partition),
+                    commit,
+                    has_topic_id: true,
+                    first_new_partition: None,
+                })
             }
             // An update without a start offset leaves it unchanged.
             ShareStateRecord::Update(key, Some(value)) if key.topic_id == self.topic.id && value.start_offset >= 0 => {
                 let commit = commit(value.start_offset, String::new());
-                Some(Change { key: (key.group_id, key.partition), commit, has_topic_id: true })
+                Some(Change {
+                    key: (key.group_id, key.partition),
+                    commit,
+                    has_topic_id: true,
+                    first_new_partition: None,
+                })
             }
             ShareStateRecord::Snapshot(..) | ShareStateRecord::Update(..) => None,
         }

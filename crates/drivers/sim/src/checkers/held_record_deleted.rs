@@ -35,18 +35,22 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
 
         for group in expiration.groups.iter() {
             let passed = passed_offsets(history, group, expiration);
+            let mut unread = Vec::new();
             for (offset, record) in records.range(start_offset..expiration.start_offset) {
                 let is_passed = passed.iter().any(|offsets| offsets.contains(offset));
                 let is_unread = !is_passed && !is_passed_unseen(history, group, log, *offset);
-                let is_wrong = history.is_unexcused(NAME, is_unread, Excuse::DroppedFsync, |it| {
-                    it.is_invalidated(tp, *offset, record.at)
-                });
-
-                if history.is_unexcused(NAME, is_wrong, Excuse::StorageFault, |it| had_full_disk(it, expiration)) {
-                    let HeldExpiration { machine, at, .. } = expiration;
-                    let detail = format!("at {at} us, machine {machine} deleted {tp}@{offset}, unread by {group}");
-                    return Some(Anomaly { name: NAME, detail });
+                let is_lost = |circumstances: &Circumstances| circumstances.is_invalidated(tp, *offset, record.at);
+                if history.is_unexcused(NAME, is_unread, Excuse::DroppedFsync, is_lost) {
+                    unread.push(*offset);
                 }
+            }
+
+            // A full disk explains a deletion as a whole, however many records that takes.
+            if history.is_unexcused(NAME, !unread.is_empty(), Excuse::StorageFault, |it| had_full_disk(it, expiration))
+            {
+                let HeldExpiration { machine, at, .. } = expiration;
+                let detail = format!("at {at} us, machine {machine} deleted {tp}@{}, unread by {group}", unread[0]);
+                return Some(Anomaly { name: NAME, detail });
             }
         }
         start_offset = expiration.start_offset;

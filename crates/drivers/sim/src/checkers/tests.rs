@@ -380,6 +380,12 @@ fn replication_error_without_cause() {
     assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 40)), [""; 0]);
     assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 56)), ["wrong-response"]);
     assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (false, 40)), ["wrong-response"]);
+
+    let write = |acks| OpKind::Send { tp: tp(0), values: vec![(1, 1)], acks, is_exactly_once: true, base_offset: None };
+    assert_eq!(check(write(1), "NOT_ENOUGH_REPLICAS", (true, 40)), [""; 0]);
+    assert_eq!(check(write(1), "NOT_ENOUGH_REPLICAS", (true, 56)), ["wrong-response"]);
+    assert_eq!(check(write(0), "NOT_ENOUGH_REPLICAS", (true, 40)), ["wrong-response"]);
+
     let end = || OpKind::EndOffset { tp: tp(0), offset: None };
     assert_eq!(check(end(), "OFFSET_NOT_AVAILABLE", (true, 40)), [""; 0]);
     assert_eq!(check(end(), "OFFSET_NOT_AVAILABLE", (false, 40)), ["wrong-response"]);

@@ -18,6 +18,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             (hides_existing_topic(history, op), "an existing topic is reported as unknown"),
             (is_spurious_corruption_error(history, op), "a corruption error has no cause"),
             (is_spurious_outage_error(history, op), "no node was down or isolated"),
+            (is_spurious_commit_error(history, op), "no node has had a fault"),
             (is_unexpected_error(history, op, &transactional), "the error is not valid for the request"),
         ];
         for (_, why) in errors.into_iter().filter(|(is_wrong, _)| *is_wrong) {
@@ -126,6 +127,21 @@ fn is_spurious_outage_error(history: &History, op: &Operation) -> bool {
     })
 }
 
+/// The errors of a write that cannot be committed. Only the producer with `acks=1` reports them, because it never
+/// retries.
+const COMMIT_ERRORS: &[&str] = &["NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "REQUEST_TIMED_OUT"];
+
+fn is_commit_error(op: &Operation) -> bool {
+    matches!(op.kind, OpKind::Send { acks: 1, .. }) && op.error.is_some_and(|error| COMMIT_ERRORS.contains(&error))
+}
+
+/// A fault need not last until the write, because its follower rejoins the ISR only once it has caught up.
+fn is_spurious_commit_error(history: &History, op: &Operation) -> bool {
+    history.is_unexcused(NAME, is_commit_error(op), Excuse::Outage, |circumstances| {
+        history.is_replicated && circumstances.fault_windows.iter().any(|window| window.from <= op.completed)
+    })
+}
+
 /// Returns whether the partition may be offline. A replica corrupted by a dropped fsync may be elected leader before it
 /// leaves the ISR, or may be the last ISR member. Without replication, only the operations that read the damaged
 /// batches can fail with a storage error.
@@ -228,6 +244,7 @@ fn is_unexpected_error(history: &History, op: &Operation, transactional: &OrdSet
         (OpKind::EndOffset { .. } | OpKind::OffsetForTime { .. }, "OFFSET_NOT_AVAILABLE") => !history.is_replicated,
         (OpKind::Share(_), _) if EXPECTED_SHARE_ERRORS.contains(&error) => false,
         (OpKind::Send { .. }, "CORRUPT_MESSAGE") => true,
+        (OpKind::Send { .. }, _) if is_commit_error(op) => false,
         _ => !EXPECTED_ERRORS.contains(&error),
     })
 }

@@ -22,7 +22,7 @@ fn a_config_is_set_explained_and_restored() {
     assert!(config["documentation"].is_string());
 
     // Run the undo command without `OTTLA_BOOTSTRAP`, because it must select the cluster by itself.
-    let undo = set.stderr.trim().strip_prefix("To undo: ottla ").unwrap();
+    let undo = set.stderr.lines().find_map(|line| line.strip_prefix("To undo: ottla ")).unwrap();
     crate::failures::run(&Vec::from_iter(undo.split(' '))).success();
     wait_for_source("default");
     assert_eq!(cluster.items(&format!("config get -t {topic} segment.bytes"))[0]["value"], "67108864");

@@ -7,7 +7,7 @@ use ottla_protocol::messages::alter_partition_reassignments_request::{Reassignab
 use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
 use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_protocol::messages::{
-    AlterPartitionReassignmentsRequest, EnvelopeRequest, MetadataRequest, RequestBody, VoteRequest,
+    AlterPartitionReassignmentsRequest, EnvelopeRequest, MetadataRequest, ProduceRequest, RequestBody, VoteRequest,
     WriteTxnMarkersRequest,
 };
 
@@ -62,7 +62,12 @@ fn replica_fetch_does_not_move_the_high_watermark(cluster: &Secured) {
     cluster.allow("mallory", Operation::All, "stalled");
     let mut admin = cluster.admin();
     let mut mallory = cluster.log_in(0, "mallory");
-    succeed(&mut admin, PRODUCE_VERSION, produce_request("stalled", 1, batch(&["unreplicated"])));
+
+    // The write times out, because broker 2 never copies it.
+    let RequestBody::Produce(request) = produce_request("stalled", -1, batch(&["unreplicated"])) else { panic!() };
+    let response = admin.request(PRODUCE_VERSION, &ProduceRequest { timeout_ms: 100, ..request }.into()).unwrap();
+    assert_eq!(error_codes(&response), [ErrorCode::RequestTimedOut.code()]);
+
     for version in [FETCH_VERSION, 15] {
         for offset in [0, 1] {
             assert_eq!(fetch_as_broker_2(&mut mallory, version, "stalled", offset), [TOPIC_DENIED], "v{version}");

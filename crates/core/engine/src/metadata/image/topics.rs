@@ -31,13 +31,15 @@ pub struct Topic {
 
 impl Topic {
     /// Returns the number of partitions.
-    pub(crate) fn partition_count(&self) -> u32 {
-        u32::try_from(self.partitions.len()).expect("a partition's id is an i32")
+    #[must_use]
+    pub fn partition_count(&self) -> u32 {
+        u32::try_from(self.partitions.len()).unwrap_or(u32::MAX)
     }
 
     /// Returns the number of partitions before the first [added](Partition::is_added) one, or `None` if the topic has
     /// not grown.
-    pub(crate) fn original_partition_count(&self) -> Option<u32> {
+    #[must_use]
+    pub fn original_partition_count(&self) -> Option<u32> {
         self.partitions.last().filter(|last| last.is_added)?;
         u32::try_from(self.partitions.partition_point(|partition| !partition.is_added)).ok()
     }

@@ -37,6 +37,7 @@ use crate::metadata::tests::driver::alter_config_request;
 fn test_node() -> TestNode {
     let mut m = TestNode::with(&[
         (STATE_MAX_BYTES, "1048576"),
+        ("ottla.backup.interval.ms", "0"),
         ("offsets.topic.num.partitions", "2"),
         ("transaction.state.log.num.partitions", "2"),
         ("transactional.id.expiration.ms", "100000"),

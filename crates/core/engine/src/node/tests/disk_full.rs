@@ -56,7 +56,7 @@ fn create(m: &mut TestNode, name: &str) -> i16 {
 #[test]
 fn full_disk_rejects_appends_serves_reads_and_recovers() {
     for setting in ["1", "9223372036854775807"] {
-        let mut m = TestNode::new();
+        let mut m = TestNode::with(&[("ottla.backup.interval.ms", "0")]);
         m.create_topic("orders", 1, &[("flush.messages", setting)]);
         assert_eq!(
             produced(m.request(9, produce(-1, "orders", vec![(0, batch(&["a"], producer_batch(0)))])))[0].error_code,

@@ -100,6 +100,17 @@ fn a_subscription_counts_before_the_first_commit() {
 }
 
 #[test]
+fn a_new_coordinator_finds_the_partitions_that_the_members_have_not_noticed() {
+    let mut m = test_node();
+    stable_single_member(&mut m);
+    grow(&mut m, 4);
+
+    m.restart();
+
+    assert_eq!(fetch(&mut m, Some(vec![1, 2, 3])), [(1, NONE), (2, 0), (3, 0)]);
+}
+
+#[test]
 fn a_member_may_know_a_partition_before_its_coordinator() {
     let mut m = test_node();
     stable_single_member(&mut m);

@@ -64,6 +64,7 @@ impl GroupShard {
                 let (_, group) = self.get_or_create(&id, cx.now);
                 group.members = members;
                 group.owners = group.members.owners();
+                group.offsets.on_loaded(&group.owners, cx.image);
                 group.remember_listing();
             }
         }

@@ -11,6 +11,7 @@ use ottla_extension::tags::KNOWN_PARTITIONS_TAG;
 use ottla_protocol::group::GroupRecord;
 
 use super::Offsets;
+use crate::coordinators::group::history::Owners;
 use crate::metadata::{Image, Topic};
 
 /// How a group gets its partitions.
@@ -30,6 +31,21 @@ impl Offsets {
     pub(crate) fn on_topic_grown(&mut self, topic: &Topic, old_count: u32) {
         if self.known_partitions(topic).is_none() {
             self.subscribed_partitions.insert(topic.name.clone(), (topic.id, old_count));
+        }
+    }
+
+    /// Notes which topics have grown since the members of a loaded group got their partitions. A classic group can take
+    /// minutes to notice that.
+    pub(crate) fn on_loaded(&mut self, owners: &Owners, image: &Image) {
+        for (name, partitions) in owners {
+            let Some(topic) = image.topics.by_name(name) else { continue };
+            let Some(original_count) = topic.original_partition_count() else { continue };
+
+            let highest = partitions.keys().max().and_then(|id| u32::try_from(id.get()).ok());
+            let assigned_count = highest.map_or(0, |index| index + 1).max(original_count);
+            if assigned_count < topic.partition_count() {
+                self.on_topic_grown(topic, assigned_count);
+            }
         }
     }
 
