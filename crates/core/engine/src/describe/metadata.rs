@@ -16,6 +16,8 @@ use crate::api::ENTRIES_PER_STEP;
 use crate::metadata::image::{Image, Partition, Topic, node_ids_to_wire};
 use crate::metadata::{TopicRef, Viewer, names};
 
+const LAST_VERSION_OF_KAFKAJS: i16 = 6;
+
 /// The topics that a Metadata request selects.
 enum RequestedTopics<'a> {
     All,
@@ -135,6 +137,14 @@ fn describe_requested_topics(
     let mut names: Vec<&str> = topics.iter().filter_map(|topic| topic.name.as_deref()).collect();
     names.sort_unstable();
     names.dedup();
+
+    // KafkaJS keeps asking for every topic that it has used, and drops a response in which one has an error. A deleted
+    // topic that does not come back would therefore stop its writes to all others (ADR 0052).
+    let expects_creation = would_create && view.config.auto_create_topics_enable;
+    if expects_creation && view.request.version <= LAST_VERSION_OF_KAFKAJS && names.len() > 1 {
+        names.retain(|name| !view.image.deleted_names.contains(name));
+    }
+
     names.into_iter().map(|name| by_name(view, name, would_create, operations)).collect()
 }
 

@@ -6,6 +6,8 @@
 
 use std::ops::Range;
 
+use ottla_collections::OrdSet;
+
 use super::Anomaly;
 use super::retention_overreach::{acknowledged, deleted_up_to};
 use crate::history::{
@@ -21,39 +23,39 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     history.final_logs.iter().filter_map(|(tp, log)| check_partition(history, tp, log)).collect()
 }
 
-/// Judges each record by its first deletion. The groups only get further, so later ones are no worse.
+/// Judges each record by its first deletion, if it has one. The groups only get further, so later ones are no worse.
 fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly> {
-    let mut expirations = history.held_expirations.iter().filter(|expiration| expiration.tp == *tp).peekable();
-    expirations.peek()?;
+    let expirations = Vec::from_iter(history.held_expirations.iter().filter(|expiration| expiration.tp == *tp));
+    let groups = OrdSet::from_iter(expirations.iter().flat_map(|expiration| expiration.groups.iter()));
+    if groups.is_empty() {
+        return None;
+    }
 
     let records = acknowledged(history, tp);
-    let mut start_offset = deleted_up_to(&history.operations, tp);
-    for expiration in expirations {
-        if expiration.start_offset <= start_offset {
-            continue;
-        }
+    let trimmed_end = deleted_up_to(&history.operations, tp);
+    for group in groups {
+        let passed = Vec::from_iter(expirations.iter().map(|expiration| passed_offsets(history, group, expiration)));
 
-        for group in expiration.groups.iter() {
-            let passed = passed_offsets(history, group, expiration);
-            let mut unread = Vec::new();
-            for (offset, record) in records.range(start_offset..expiration.start_offset) {
-                let is_passed = passed.iter().any(|offsets| offsets.contains(offset));
-                let is_unread = !is_passed && !is_passed_unseen(history, group, log, *offset);
-                let is_lost = |circumstances: &Circumstances| circumstances.is_invalidated(tp, *offset, record.at);
-                if history.is_unexcused(NAME, is_unread, Excuse::DroppedFsync, is_lost) {
-                    unread.push(*offset);
-                }
-            }
+        for (offset, record) in records.range(trimmed_end..) {
+            let deletion = expirations.iter().zip(&passed).find(|(expiration, _)| expiration.start_offset > *offset);
+            let premature = deletion.filter(|(expiration, passed)| {
+                expiration.groups.contains(group)
+                    && !passed.iter().any(|offsets| offsets.contains(offset))
+                    && !is_passed_unseen(history, group, log, *offset)
+            });
 
-            // A full disk explains a deletion as a whole, however many records that takes.
-            if history.is_unexcused(NAME, !unread.is_empty(), Excuse::StorageFault, |it| had_full_disk(it, expiration))
-            {
-                let HeldExpiration { machine, at, .. } = expiration;
-                let detail = format!("at {at} us, machine {machine} deleted {tp}@{}, unread by {group}", unread[0]);
+            let is_wrong = history.is_unexcused(NAME, premature.is_some(), Excuse::DroppedFsync, |circumstances| {
+                circumstances.is_invalidated(tp, *offset, record.at)
+            });
+            let is_wrong = history.is_unexcused(NAME, is_wrong, Excuse::StorageFault, |circumstances| {
+                premature.is_some_and(|(expiration, _)| had_full_disk(circumstances, expiration))
+            });
+
+            if is_wrong && let Some((HeldExpiration { machine, at, .. }, _)) = premature {
+                let detail = format!("at {at} us, machine {machine} deleted {tp}@{offset}, unread by {group}");
                 return Some(Anomaly { name: NAME, detail });
             }
         }
-        start_offset = expiration.start_offset;
     }
 
     None

@@ -31,5 +31,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 fn has_committed_before(history: &History, of_group: &str, partition: &Tp, at: u64) -> bool {
     let mut earlier =
         history.operations.iter().take_while(|op| op.completed < at).filter(|op| op.outcome == Outcome::Ok);
-    earlier.any(|op| matches!(&op.kind, OpKind::Commit { group, tp, .. } if **group == *of_group && tp.topic == partition.topic))
+    earlier.any(|op| {
+        let OpKind::Commit { group, tp, .. } = &op.kind else { return false };
+        **group == *of_group && tp.topic == partition.topic
+    })
 }

@@ -36,6 +36,11 @@ impl DeletedNames {
         self.0.by_name.get(name).is_some_and(|deleted_at| is_recent(*deleted_at, now))
     }
 
+    /// Returns whether the name is reserved, or has been until recently.
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.0.by_name.contains_key(name)
+    }
+
     /// Adds the name in the tagged fields of a record, if they have one.
     pub(super) fn replay(&mut self, fields: &UnknownTags) {
         let Some((deleted_at, name)) = DELETED_NAME_TAG.read(fields) else { return };

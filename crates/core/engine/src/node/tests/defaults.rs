@@ -112,6 +112,26 @@ fn a_deleted_topic_does_not_come_back_by_itself_for_an_hour() {
 }
 
 #[test]
+fn a_deleted_topic_does_not_fail_the_metadata_of_the_others_for_an_old_client() {
+    let mut m = TestNode::new();
+    m.create_topic("orders", 1, &[]);
+    m.create_topic("customers", 1, &[]);
+    m.delete_topic("customers");
+
+    let mut codes = |version, names: &[&str]| {
+        let topic = |name: &&str| MetadataRequestTopic { name: Some((*name).into()), ..Default::default() };
+        let topics = Some(names.iter().map(topic).collect());
+        let response =
+            m.call(version, MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() });
+        Vec::from_iter(response.topics.iter().map(|topic| topic.error_code))
+    };
+
+    assert_eq!(codes(6, &["customers", "orders"]), [0]);
+    assert_eq!(codes(6, &["customers"]), [3]);
+    assert_eq!(codes(12, &["customers", "orders"]), [3, 0]);
+}
+
+#[test]
 fn a_deleted_name_can_be_created_explicitly() {
     let mut m = TestNode::new();
     for _ in 0..2 {
