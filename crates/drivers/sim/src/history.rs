@@ -309,6 +309,8 @@ pub struct History {
     pub dead_letters: Vec<DeadLetter>,
     /// What retention has deleted from the topics in which it waits for groups, in the order of time.
     pub held_expirations: Vec<HeldExpiration>,
+    /// The partitions whose retention is held, each with the groups that its topic names.
+    pub holds: Vec<(Tp, Vec<String>)>,
     /// The partitions that were added to a topic, each with the time of the first request for it, in µs.
     pub added_partitions: Vec<(LogId, u64)>,
     /// What may excuse an operation, and how often it has. See [`Self::exempts`].
@@ -320,8 +322,6 @@ pub struct History {
 pub struct HeldExpiration {
     /// The partition.
     pub tp: Tp,
-    /// The groups that the topic names.
-    pub groups: Vec<String>,
     /// The replica's machine.
     pub machine: usize,
     /// The new log start offset.

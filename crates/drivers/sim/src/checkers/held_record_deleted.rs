@@ -6,8 +6,6 @@
 
 use std::ops::Range;
 
-use ottla_collections::OrdSet;
-
 use super::Anomaly;
 use super::retention_overreach::{acknowledged, deleted_up_to};
 use crate::history::{
@@ -25,11 +23,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// Judges each record by its first deletion, if it has one. The groups only get further, so later ones are no worse.
 fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly> {
+    let (_, groups) = history.holds.iter().find(|(held, _)| held == tp)?;
     let expirations = Vec::from_iter(history.held_expirations.iter().filter(|expiration| expiration.tp == *tp));
-    let groups = OrdSet::from_iter(expirations.iter().flat_map(|expiration| expiration.groups.iter()));
-    if groups.is_empty() {
-        return None;
-    }
 
     let records = acknowledged(history, tp);
     let trimmed_end = deleted_up_to(&history.operations, tp);
@@ -38,9 +33,8 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
 
         for (offset, record) in records.range(trimmed_end..) {
             let deletion = expirations.iter().zip(&passed).find(|(expiration, _)| expiration.start_offset > *offset);
-            let premature = deletion.filter(|(expiration, passed)| {
-                expiration.groups.contains(group)
-                    && !passed.iter().any(|offsets| offsets.contains(offset))
+            let premature = deletion.filter(|(_, passed)| {
+                !passed.iter().any(|offsets| offsets.contains(offset))
                     && !is_passed_unseen(history, group, log, *offset)
             });
 

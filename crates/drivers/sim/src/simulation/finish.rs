@@ -77,11 +77,11 @@ impl Simulation {
 
     fn record_held_expirations(&mut self, tp: &Tp, log: LogId) {
         let Some(hold) = self.plan.topic(&tp.topic).and_then(PlannedTopic::hold) else { return };
-        let groups = Vec::from_iter(hold.named);
+        self.history.holds.push((tp.clone(), Vec::from_iter(hold.named)));
 
         for (machine, expirations) in self.machines.iter().map(|it| &it.expirations).enumerate() {
             for &Expiration { start_offset, at, .. } in expirations.iter().filter(|it| it.log == log) {
-                let expiration = HeldExpiration { tp: tp.clone(), groups: groups.clone(), machine, start_offset, at };
+                let expiration = HeldExpiration { tp: tp.clone(), machine, start_offset, at };
                 self.history.held_expirations.push(expiration);
             }
         }
