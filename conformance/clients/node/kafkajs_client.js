@@ -123,6 +123,8 @@ async function produce(request) {
 async function consume(request) {
   const at = { earliest: -2, latest: -1 };
   const { cluster, rows } = { cluster: await connectCluster(), rows: [] };
+  // KafkaJS never forgets a topic, and this cluster's metadata would fail after a case has deleted one.
+  cluster.targetTopics.clear();
   await cluster.addTargetTopic(request.topic);
   const deadline = Date.now() + request.timeout_ms;
   const next = new Map();
