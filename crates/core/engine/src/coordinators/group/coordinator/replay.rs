@@ -64,8 +64,13 @@ impl GroupShard {
                 let (_, group) = self.get_or_create(&id, cx.now);
                 group.members = members;
                 group.owners = group.members.owners();
-                group.offsets.on_loaded(&group.owners, cx.image);
                 group.remember_listing();
+
+                for (name, partitions) in &group.owners {
+                    if let Some((topic, highest)) = cx.image.topics.by_name(name).zip(partitions.keys().max()) {
+                        group.offsets.on_assignment_loaded(topic, *highest);
+                    }
+                }
             }
         }
 

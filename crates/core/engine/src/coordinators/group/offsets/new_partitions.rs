@@ -9,9 +9,9 @@ use core::ops::Range;
 
 use ottla_extension::tags::KNOWN_PARTITIONS_TAG;
 use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::PartitionId;
 
 use super::Offsets;
-use crate::coordinators::group::history::Owners;
 use crate::metadata::{Image, Topic};
 
 /// How a group gets its partitions.
@@ -34,18 +34,14 @@ impl Offsets {
         }
     }
 
-    /// Notes which topics have grown since the members of a loaded group got their partitions. A classic group can take
-    /// minutes to notice that.
-    pub(crate) fn on_loaded(&mut self, owners: &Owners, image: &Image) {
-        for (name, partitions) in owners {
-            let Some(topic) = image.topics.by_name(name) else { continue };
-            let Some(original_count) = topic.original_partition_count() else { continue };
+    /// Notes whether a topic has grown since the members of a loaded group got its partitions up to `highest`. A
+    /// classic group can take minutes to notice that.
+    pub(crate) fn on_assignment_loaded(&mut self, topic: &Topic, highest: PartitionId) {
+        let Some(original_count) = topic.original_partition_count() else { return };
 
-            let highest = partitions.keys().max().and_then(|id| u32::try_from(id.get()).ok());
-            let assigned_count = highest.map_or(0, |index| index + 1).max(original_count);
-            if assigned_count < topic.partition_count() {
-                self.on_topic_grown(topic, assigned_count);
-            }
+        let assigned_count = u32::try_from(highest.get()).map_or(0, |index| index + 1).max(original_count);
+        if assigned_count < topic.partition_count() {
+            self.on_topic_grown(topic, assigned_count);
         }
     }
 
