@@ -144,7 +144,8 @@ impl Reader<'_> {
     pub(super) fn remote_storage(&self, store: Option<Store>) -> RemoteStorageConfig {
         let is_backup_chosen = self.is_set(broker::OTTLA_BACKUP_INTERVAL_MS);
         let backup_interval_ms = if is_backup_chosen {
-            Some(self.integer(broker::OTTLA_BACKUP_INTERVAL_MS)).filter(|interval_ms| *interval_ms > 0)
+            let interval_ms = self.integer(broker::OTTLA_BACKUP_INTERVAL_MS);
+            (interval_ms > 0).then_some(interval_ms)
         } else {
             self.layers.default_backup_interval_ms(store.is_some())
         };

@@ -61,7 +61,8 @@ pub(super) fn cell(key: &ConfigKey) -> String {
 fn defaults_reference_is_current() {
     let mut text = INTRODUCTION.to_owned();
     for Difference { key, kafka, reason, .. } in DIFFERENCES {
-        let ottla = Some(ottla_default(key)).filter(|it| !it.is_empty()).unwrap_or_else(|| "None".to_owned());
+        let default = ottla_default(key);
+        let ottla = if default.is_empty() { "None" } else { &default };
         writeln!(text, "| `{}` | `{kafka}` | {ottla} | {} |", key.name, escape(reason)).unwrap();
     }
 

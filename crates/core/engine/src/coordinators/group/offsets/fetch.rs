@@ -132,7 +132,10 @@ fn start_requested(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets
 
 /// Adds the new partitions to a list of all offsets in a topic, so that they count toward the group's lag.
 fn start_unlisted(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets: &Offsets, membership: Membership) {
-    let Some(known) = find_topic(topic, image).filter(|_| membership != Membership::Standalone) else { return };
+    if membership == Membership::Standalone {
+        return;
+    }
+    let Some(known) = find_topic(topic, image) else { return };
 
     for index in offsets.new_partitions(known, image) {
         if offsets.get(&known.name, Some(known.id), PartitionId::new(index)).is_none() {
