@@ -109,10 +109,10 @@ export function Fsync() {
       </p>
       <InOttla>
         The default is the opposite: an ack, even with <code>acks=1</code>, means that every in-sync replica has flushed
-        the record, and no consumer sees it earlier. One fsync covers all the partitions on a disk, where Apache Kafka needs
-        one per partition. <code>{SETTING}=false</code> gives Kafka’s behaviour, which temporary nodes and this guide’s
-        other figures have. After all replicas have crashed, Ottla’s controller compares their logs and elects the most
-        complete one, where Kafka’s elects the last leader. See{" "}
+        the record, and no consumer sees it earlier. One fsync covers all the partitions on a disk, where Apache Kafka
+        needs one per partition. <code>{SETTING}=false</code> gives Kafka’s behaviour, which temporary nodes and this
+        guide’s other figures have. After all replicas have crashed, Ottla’s controller compares their logs and elects
+        the most complete one, where Kafka’s elects the last leader. See{" "}
         <Link to={docsLink("concepts/durability")}>Durability</Link>.
       </InOttla>
     </>
