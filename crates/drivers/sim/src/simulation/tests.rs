@@ -14,6 +14,7 @@ mod tombstones;
 mod transactions;
 
 use ottla_engine::Node;
+use ottla_extension::problem::NodeProblem;
 
 use super::{Machine, Plan, ScheduledEvent, Simulation};
 use crate::random::Random;
@@ -33,6 +34,11 @@ impl Plan {
 }
 
 impl Simulation {
+    /// Returns whether a running node reports a problem, other than that the scenario makes no backup.
+    fn has_problem(&self, at: usize) -> bool {
+        self.machines[at].node().unwrap().problems().any(|problem| !matches!(problem, NodeProblem::NoBackup { .. }))
+    }
+
     /// Runs until `condition` holds. Returns the elapsed time in µs.
     fn run_until(&mut self, description: &str, condition: impl Fn(&Self) -> bool) -> u64 {
         let started_at = self.now;

@@ -129,7 +129,7 @@ fn a_stalled_broker_gets_no_replica_of_a_dead_one() {
     sim.configure("ottla.balancer.node.timeout.ms", "900000");
     sim.hang_disk(3);
     sim.configure(MODE, "on");
-    sim.eventually("the hang is found", |sim| sim.machines[FIRST_BROKER + 3].node().unwrap().problems().count() > 0);
+    sim.eventually("the hang is found", |sim| sim.has_problem(FIRST_BROKER + 3));
 
     sim.crash(FIRST_BROKER);
     sim.configure("ottla.balancer.node.timeout.ms", "600");
@@ -176,7 +176,7 @@ fn a_broker_whose_second_disk_still_hangs_is_not_filled_again() {
     sim.eventually("the broker is replaced", |sim| sim.replicas_on(at - FIRST_BROKER) == 0);
 
     sim.assert_no_move();
-    assert!(sim.machines[at].node().unwrap().problems().count() > 0);
+    assert!(sim.has_problem(at));
 
     sim.run_for(until - sim.now);
     sim.eventually("the broker is filled again", |sim| sim.replicas_on(at - FIRST_BROKER) > 0);

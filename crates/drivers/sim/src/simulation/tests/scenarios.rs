@@ -299,7 +299,7 @@ fn leader_with_full_disk_resigns_until_space_is_freed() {
     sim.free_space(full);
     sim.run_until("the replica rejoins the ISR", |sim| sim.isr_size() == MACHINES);
     // Writes of groups prove nothing, so their directory counts as full until it is measured.
-    sim.run_until("no directory is full", |sim| sim.machines[full].node().unwrap().problems().next().is_none());
+    sim.run_until("no directory is full", |sim| !sim.has_problem(full));
     sim.run_for(SECOND_US);
     sim.elect_preferred_leaders();
     sim.run_until("the preferred replica leads again", |sim| sim.leader() == Some(full));
