@@ -135,8 +135,10 @@ fn plan_for_bug(bug: InjectedBug, seed: u64) -> Option<Plan> {
         InjectedBug::HoldIsIgnored => &[Feature::HeldRetention],
         InjectedBug::NewPartitionsHaveNoOffset => &[Feature::AddedPartitions],
         InjectedBug::FlushErrorIsIgnored => &[Feature::IoErrors, Feature::PowerLosses],
-        InjectedBug::DiskFullIsIgnored | InjectedBug::FreeSpaceIsNotSeen => &[Feature::FullDisks],
-        InjectedBug::LogDirFailureIsIgnored => &[Feature::IoErrors, Feature::SeveralLogDirs, Feature::Crashes],
+        // A flush would fail for a record that was never written, and so prevent its acknowledgement.
+        InjectedBug::DiskFullIsIgnored => &[Feature::FullDisks, Feature::NoFlushes],
+        InjectedBug::LogDirFailureIsIgnored => &[Feature::IoErrors, Feature::SeveralLogDirs, Feature::NoFlushes],
+        InjectedBug::FreeSpaceIsNotSeen => &[Feature::FullDisks],
         InjectedBug::KeysCollide | InjectedBug::RetentionIgnoresPolicy => &[Feature::Compaction],
         InjectedBug::LogStartIsForgotten | InjectedBug::ErasureIsSkipped => {
             &[Feature::Crashes, Feature::DeletedRecords]
