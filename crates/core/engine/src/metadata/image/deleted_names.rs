@@ -1,5 +1,6 @@
 //! The names of recently deleted topics, which are not created automatically (ADR 0052).
 
+use alloc::borrow::Cow;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
@@ -8,6 +9,8 @@ use ottla_extension::tags::DELETED_NAME_TAG;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::NoOpRecord;
 use ottla_protocol::wire::UnknownTags;
+
+use super::topics::normalize;
 
 /// How long a name is not created automatically.
 const RESERVED_MS: u64 = 3_600_000;
@@ -21,7 +24,8 @@ pub struct DeletedNames(Arc<Names>);
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 struct Names {
-    by_name: OrdMap<Arc<str>, Timestamp>,
+    /// The entries of `by_time`, by the [key](key_of) of their names.
+    by_name: OrdMap<Arc<str>, (Timestamp, Arc<str>)>,
     by_time: OrdSet<(Timestamp, Arc<str>)>,
 }
 
@@ -30,15 +34,21 @@ fn is_recent(deleted_at: Timestamp, now: Timestamp) -> bool {
     deleted_at.get().abs_diff(now.get()) < RESERVED_MS
 }
 
+/// Returns what the names that collide with each other have in common.
+fn key_of(name: &str) -> Cow<'_, str> {
+    normalize(name).map_or(Cow::Borrowed(name), Cow::Owned)
+}
+
 impl DeletedNames {
-    /// Returns whether a topic with this name must not be created automatically.
+    /// Returns whether a topic with this name must not be created automatically. That includes a name which collides
+    /// with a deleted one, because such a topic would prevent the restore.
     pub(crate) fn is_reserved(&self, name: &str, now: Timestamp) -> bool {
-        self.0.by_name.get(name).is_some_and(|deleted_at| is_recent(*deleted_at, now))
+        self.0.by_name.get(&*key_of(name)).is_some_and(|(deleted_at, _)| is_recent(*deleted_at, now))
     }
 
     /// Returns whether the name is reserved, or has been until recently.
     pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.by_name.contains_key(name)
+        self.0.by_name.contains_key(&*key_of(name))
     }
 
     /// Adds the name in the tagged fields of a record, if they have one.
@@ -48,7 +58,7 @@ impl DeletedNames {
 
         let names = Arc::make_mut(&mut self.0);
         let name = Arc::<str>::from(name);
-        names.by_name.insert(Arc::clone(&name), deleted_at);
+        names.by_name.insert(key_of(&name).into(), (deleted_at, Arc::clone(&name)));
         names.by_time.insert((deleted_at, name));
 
         // Comparing with the latest deletion gives the same names in whatever order they are replayed.
@@ -61,10 +71,11 @@ impl DeletedNames {
     }
 
     pub(super) fn remove(&mut self, name: &str) {
-        if let Some(&deleted_at) = self.0.by_name.get(name) {
+        let key = key_of(name);
+        if let Some(entry) = self.0.by_name.get(&*key).cloned() {
             let names = Arc::make_mut(&mut self.0);
-            names.by_name.remove(name);
-            names.by_time.remove(&(deleted_at, name.into()));
+            names.by_name.remove(&*key);
+            names.by_time.remove(&entry);
         }
     }
 

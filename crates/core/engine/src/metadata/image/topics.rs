@@ -75,7 +75,7 @@ pub(crate) fn topic_record(name: String, topic_id: TopicId, is_auto_created: boo
 }
 
 /// Replaces `.` with `_` for collision checks. Returns `None` if the name has neither character and so cannot collide.
-fn normalize(name: &str) -> Option<String> {
+pub(super) fn normalize(name: &str) -> Option<String> {
     name.contains(['.', '_']).then(|| name.replace('.', "_"))
 }
 
