@@ -13,8 +13,11 @@ use serde::{Deserialize, Serialize};
 /// The cluster config with the [`Loss::detected_at`] of the latest loss that an operator has seen.
 pub const LOSSES_ACKNOWLEDGED: &str = "ottla.losses.acknowledged.until";
 
-/// The number of losses that a partition keeps apart. Beyond it, the closest two are merged.
+/// The number of losses that a partition keeps apart. Beyond it, the closest two of the earlier ones are merged.
 const MAX_LOSSES: usize = 16;
+/// The latest losses are never merged. Running groups are near them, and a group at the end of the log could never
+/// commit its way past a merged one.
+const EXACT_LOSSES: usize = 8;
 
 /// Why a leader's log may lack committed records, from the weakest evidence to the strongest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -146,7 +149,8 @@ impl Losses {
 
 /// Moves a loss to the offset of its predecessor. A position from between the two then repeats records, but skips none.
 fn merge_closest(losses: &mut Vec<Loss>) {
-    let pairs = losses.iter().zip(losses.iter().skip(1)).enumerate();
+    let old = losses.iter().take(losses.len().saturating_sub(EXACT_LOSSES));
+    let pairs = old.clone().zip(old.skip(1)).enumerate();
     let closest = pairs.min_by_key(|(_, (earlier, later))| earlier.offset.get().abs_diff(later.offset.get()));
     let Some((index, _)) = closest else { return };
 
@@ -206,6 +210,20 @@ mod tests {
             losses.add(loss(epoch, 1000 + i64::from(epoch), LossCause::Unflushed));
         }
         assert_eq!(losses.limit(known), Some(Offset::new(1002)));
+    }
+
+    #[test]
+    fn a_group_that_has_read_all_records_stays_at_the_end_however_many_crashes_there_were() {
+        let mut losses = Losses::default();
+        let mut end = 0;
+        for epoch in 1..100 {
+            // Each epoch has fewer records, so the latest losses are the closest.
+            end += 100 - i64::from(epoch);
+            losses.add(loss(epoch, end, LossCause::Unflushed));
+
+            let epoch_of_last_record = KnownLoss(Some(LeaderEpoch::new(epoch - 1)));
+            assert_eq!(losses.limit(epoch_of_last_record), Some(Offset::new(end)));
+        }
     }
 
     proptest! {
