@@ -246,7 +246,8 @@ impl TopicRestore {
     /// A deletion removes the offsets of all groups. So for a deleted topic, this adds the later commits to the offsets
     /// that the groups had shortly before.
     async fn read_offsets(&self, internal: &Topic, plan: &PartitionPlan) -> Result<Replay<'_>, RestoreError> {
-        let mut replay = Replay::new(&self.topic, self.original_partition_count, &internal.name);
+        let defaults = self.restore.config.defaults;
+        let mut replay = Replay::new(&self.topic, self.original_partition_count, defaults, &internal.name);
         if self.deletion.is_some() {
             let earlier = self.earlier_offsets.get(&plan.log);
             if let Some(earlier) = earlier {

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use ottla_admin::Commit;
 use ottla_collections::OrdMap;
+use ottla_engine::config::Defaults;
 use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
 use ottla_engine::restore::limit_to_losses;
 use ottla_extension::loss::KnownLoss;
@@ -35,6 +36,7 @@ struct Change {
 pub(super) struct Replay<'a> {
     topic: &'a Topic,
     original_partition_count: Option<u32>,
+    defaults: Defaults,
     pub(super) is_share_state: bool,
     /// The latest changes, with the offsets of their records.
     latest: OrdMap<(String, i32), (Offset, Option<Commit>)>,
@@ -47,11 +49,17 @@ pub(super) struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    pub(super) fn new(topic: &'a Topic, original_partition_count: Option<u32>, internal_topic: &str) -> Self {
+    pub(super) fn new(
+        topic: &'a Topic,
+        original_partition_count: Option<u32>,
+        defaults: Defaults,
+        internal_topic: &str,
+    ) -> Self {
         let is_share_state = internal_topic == SHARE_STATE_TOPIC;
         Self {
             topic,
             original_partition_count,
+            defaults,
             is_share_state,
             latest: OrdMap::new(),
             first_new_partitions: OrdMap::new(),
@@ -153,9 +161,12 @@ impl<'a> Replay<'a> {
             GroupRecord::OffsetCommit(key, value) if key.topic == *self.topic.name => {
                 let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
                 let has_topic_id = value.as_ref().is_some_and(|it| !it.topic_id.is_zero());
-                let first_new_partition = value.as_ref().and_then(|value| {
-                    KNOWN_PARTITIONS_TAG.read(&value.unknown_tagged_fields).or(self.original_partition_count)
-                });
+                let first_new_partition = match (&value, self.defaults) {
+                    (Some(value), Defaults::Ottla) => {
+                        KNOWN_PARTITIONS_TAG.read(&value.unknown_tagged_fields).or(self.original_partition_count)
+                    }
+                    (None, _) | (_, Defaults::Kafka) => None,
+                };
 
                 let commit = value.and_then(|value| {
                     let known = KnownLoss::of_commit(&value);
