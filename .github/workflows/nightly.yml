@@ -60,6 +60,7 @@ jobs:
           - xtask: monitoring
             apt: prometheus
           - xtask: remedies
+            apt: faketime
             prefix: .ci/as-root
           - xtask: incidents
             prefix: .ci/as-root

@@ -10,8 +10,8 @@ use anyhow::Result;
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
 use crate::tools::{
-    CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, SHELLCHECK, Tool, VALGRIND,
-    XZ,
+    CC, CHROMIUM, CXX, FAKETIME, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, SHELLCHECK, Tool,
+    VALGRIND, XZ,
 };
 use crate::workspace::Workspace;
 use crate::{added_files, imports, lints, web};
@@ -111,7 +111,7 @@ pub(crate) const SOAK: Suite = Suite {
         Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::pytest("remedies", "each kind of problem, and the remedy that Ottla prints for it")
-            .needs(&[CC, OPENSSL, PYTHON]),
+            .needs(&[CC, FAKETIME, OPENSSL, PYTHON]),
         Step::pytest("incidents", "30 minutes of random faults and operator commands, two at a time")
             .needs(&[CC, PYTHON]),
         Step::new("instructions", "common requests take at most 5% more instructions than before", instructions)

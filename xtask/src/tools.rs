@@ -57,6 +57,7 @@ pub(crate) const GO: Tool = Tool::recent("Go", ("go", &["version"]), "1.27", "ht
 pub(crate) const SHELLCHECK: Tool = Tool::new("ShellCheck", ("shellcheck", &["--version"]), "shellcheck");
 pub(crate) const VALGRIND: Tool = Tool::new("Valgrind", ("valgrind", &["--version"]), "valgrind");
 pub(crate) const KCAT: Tool = Tool::new("kcat", ("kcat", &["-V"]), "kcat");
+pub(crate) const FAKETIME: Tool = Tool::new("faketime", ("faketime", &["--version"]), "faketime");
 pub(crate) const OPENSSL: Tool =
     Tool::new("OpenSSL 3 or later", ("sh", &["-c", "openssl version | grep -q '^OpenSSL [3-9]'"]), "openssl");
 pub(crate) const PROMETHEUS: Tool =

@@ -22,36 +22,30 @@ def expect_failing(drill, kind, **options):
     return problem
 
 
-@pytest.mark.provokes("missing_topics", "expired_timestamps")
-def test_topic_is_missing_and_then_expires_its_records(drill):
+@pytest.mark.provokes("missing_topics")
+def test_topic_is_missing(drill):
     drill.start()
-    shop = Writing(drill, "shop", "orders").start(record={"value": b"order", "timestamp": int(time.time())})
+    shop = Writing(drill, "shop", "orders").start()
     Reading(drill, "billing", "orders").start()
 
     problem = expect_failing(drill, "missing_topics", saying='"billing", "shop"', client="shop")
     drill.follow(problem, ALTERNATIVE, RUN)
     shop.await_progress()
-
-    drill.follow(expect_failing(drill, "expired_timestamps", saying="in seconds", client="shop"), ALTERNATIVE, RUN)
     drill.expect_cleared()
 
 
 @pytest.mark.soak
-@pytest.mark.provokes("missing_topics", "expired_timestamps", "rejected_requests")
+@pytest.mark.provokes("missing_topics", "rejected_requests")
 def test_applications_are_corrected(drill):
-    drill.start().ottla("topic", "create", "replay")
+    drill.start()
     classic = Reading(drill, "classic", "legder").start()
     modern = Reading(drill, "modern", "lodger", NEW_PROTOCOL).start()
-    replay = Writing(drill, "replay", "replay").start(record={"value": b"old", "timestamp": 10**12})
     impatient = Reading(drill, "impatient", TOPIC, {"session.timeout.ms": 1000}).start()
 
     for reader in (classic, modern):
         problem = expect_failing(drill, "missing_topics", saying=reader.topic, client=reader.properties["client.id"])
         drill.follow(problem, ("correct it", lambda reader=reader: reader.start(topic=TOPIC)), ALTERNATIVE)
         reader.await_progress()
-
-    problem = expect_failing(drill, "expired_timestamps", saying="days old", client="replay")
-    drill.follow(problem, ("milliseconds since 1970", lambda: replay.start(record={"value": b"new"})), ALTERNATIVE)
 
     problem = expect_failing(drill, "rejected_requests", client="impatient")
     drill.follow(problem, ("Set session.timeout.ms", lambda: impatient.start({"session.timeout.ms": 10_000})))

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from harness.paths import wait_until
-from harness.remedies.drill import ALTERNATIVE, Diagnose
+from harness.remedies.drill import ALTERNATIVE, RUN, Diagnose
 from harness.remedies.samples import Sample
 from harness.remedies.tmpfs import MIB
 
@@ -16,12 +16,11 @@ HOLD = "ottla.retention.hold.groups"
 RECORD_BYTES = MIB // 2
 
 
-def hold_records(drill, count):
+def hold_records(drill, count, hold=(HOLD, "billing")):
     """Writes records that expire at once, and that the stopped group `billing` has not read."""
-    Sample(drill, "orders", configs={"segment.bytes": MIB, "retention.ms": 1, HOLD: "billing"}, count=0).write(
-        count, size=RECORD_BYTES
-    )
+    orders = Sample(drill, "orders", configs=dict([("segment.bytes", MIB), ("retention.ms", 1), hold]), count=0)
     drill.cluster.ottla("group", "seek", "billing", "--create", "--topic", "orders", "--to", "@earliest", "--yes")
+    orders.write(count, size=RECORD_BYTES)
 
 
 def start_offset(drill):
@@ -65,6 +64,17 @@ def test_nobody_needs_the_held_records(drill):
     drill.follow(problem, ALTERNATIVE, (f"remove the group from {HOLD}", remove_group), ALTERNATIVE)
     drill.expect_cleared()
     expect_deletion(drill, 40)
+
+
+@pytest.mark.provokes("held_records")
+def test_nobody_needs_the_records_of_a_recently_active_group(drill):
+    start_on_volume(drill, 1)
+    hold_records(drill, 30, hold=("ottla.retention.hold.active.ms", 3_600_000))
+
+    problem = drill.expect("held_records", saying="because group billing has not read them. Retention will delete")
+    drill.follow(problem, ALTERNATIVE, RUN, ALTERNATIVE)
+    drill.expect_cleared()
+    expect_deletion(drill, 30)
 
 
 @pytest.mark.provokes("held_records")

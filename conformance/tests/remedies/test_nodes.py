@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from harness.connection import Connection
-from harness.paths import free_port
+from harness.paths import free_port, run
 from harness.remedies.drill import ALTERNATIVE, RUN, Diagnose
 from harness.remedies.nodes import DrillCluster
 from harness.security.relay import Relay
@@ -103,6 +103,26 @@ def test_broker_of_a_later_release(drill):
 
     problem = drill.expect("unknown_problems", saying="something_still_unseen")
     drill.follow(problem, ("the broker's own release", use_same_release))
+    drill.expect_cleared()
+
+
+@pytest.mark.soak
+@pytest.mark.needs("linux", "faketime")
+@pytest.mark.provokes("wrong_clocks")
+def test_clock_is_ahead(drill):
+    cluster = DrillCluster(drill.dir, 2, controllers=1)
+    node = cluster.brokers[1]
+    # The program would start the node as its child, which then gets no signals. So take only its library.
+    library = run("faketime", "now", "printenv", "LD_PRELOAD").strip()
+    node.launcher = ["env", f"LD_PRELOAD={library}", "FAKETIME=+30d", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    drill.start(cluster=cluster)
+
+    def synchronize():
+        node.launcher = []
+        cluster.restart(node)
+
+    problem = drill.expect("wrong_clocks", saying=f"The clock of node {node.number} is .* ahead")
+    drill.follow(problem, ("Synchronize the clocks", synchronize))
     drill.expect_cleared()
 
 

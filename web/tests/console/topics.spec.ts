@@ -43,8 +43,8 @@ test("a retention change is shown as a diff, with the records that it deletes", 
   await dialog.getByLabel("Value").fill("soon");
   await expect(dialog.getByRole("alert")).toContainText("expected a duration");
   await dialog.getByLabel("Value").fill("7");
-  await expect(dialog).toContainText("Retention will now delete all records: up to 2");
-  await expect(dialog).toContainText("Group retaining (0 members) loses 1 unread record.");
+  await expect(dialog).toContainText("Retention will delete all records: up to 2");
+  await expect(dialog).toContainText("Group retaining (0 members) loses up to 1 unread record.");
   await dialog.getByLabel("Value").fill("3d");
   await expect(dialog).toContainText("Retention will now delete no records");
   await expect(dialog.getByRole("deletion")).toHaveText("retention.ms=604800000 (7 d)");

@@ -1,11 +1,8 @@
 //! Tells whether a topic's `cleanup.policy` lets a tombstone, a trim or retention delete anything.
 
-use std::time::Duration;
-
-use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode};
 use ottla_config::topic;
-use ottla_config::topic::hold::HOLD_GROUPS;
 
 use crate::DETAIL_TIMEOUT;
 use crate::failure::{Failure, Rejection};
@@ -35,33 +32,12 @@ pub(crate) fn not_trimmable() -> Rejection {
         .code(ErrorCode::PolicyViolation)
 }
 
-/// Returns the age beyond which a new record's own timestamp lets retention delete it at the next check. Returns `None`
-/// if a topic with these `configs` keeps a record whatever its timestamp is.
-#[must_use]
-pub fn max_timestamp_age(configs: &[ConfigEntry]) -> Option<Duration> {
-    let value = |name: &str| configs.iter().find(|entry| entry.name == name)?.value.as_deref();
-
-    // `*` holds nothing in a topic that no group reads.
-    let is_held = value(HOLD_GROUPS).is_some_and(|groups| !matches!(groups.trim(), "" | "*"));
-    if is_held
-        || !value(topic::CLEANUP_POLICY.name)?.contains("delete")
-        || value(topic::MESSAGE_TIMESTAMP_TYPE.name)? != "CreateTime"
-    {
-        return None;
-    }
-
-    // -1 stands for no limit, and does not parse.
-    value(topic::RETENTION_MS.name)?.parse().ok().map(Duration::from_millis)
-}
-
 /// Returns `None` if the topic's configs cannot be read. That is no error, because neither producing nor trimming needs
 /// permission for it.
-pub async fn read_configs(admin: &Admin, topic: &str) -> Option<Vec<ConfigEntry>> {
+async fn read_policy(admin: &Admin, topic: &str) -> Option<String> {
     let resource = ConfigResource::Topic(topic.into());
     let described = admin.limited_to(DETAIL_TIMEOUT).describe_configs([resource]).await;
-    described.into_values().next()?.ok()
-}
 
-async fn read_policy(admin: &Admin, topic: &str) -> Option<String> {
-    read_configs(admin, topic).await?.into_iter().find(|entry| entry.name == topic::CLEANUP_POLICY.name)?.value
+    let entries = described.into_values().next()?.ok()?;
+    entries.into_iter().find(|entry| entry.name == topic::CLEANUP_POLICY.name)?.value
 }

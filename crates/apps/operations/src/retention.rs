@@ -7,21 +7,17 @@ use std::time::Duration;
 use futures_util::future::join4;
 use ottla_client::admin::{ConfigEntry, ConfigResource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, Offset, Result, Timestamp};
-use ottla_config::topic;
 use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_config::topic::restore::MIRROR_ACCESS;
+use ottla_config::topic::retention::RetentionPolicy;
 use ottla_extension::forecast::{Forecast, WaitsFor};
 use ottla_extension::mirror::Access;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::configs::parse_limit;
 use crate::topic_usage::{LastWrites, times_of};
 use crate::units::{format_bytes, format_duration};
 use crate::{DETAIL_TIMEOUT, MAX_CLOCK_SKEW_MS, now_ms};
-
-const CONFIGS: [&str; 4] =
-    [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name, MIRROR_ACCESS];
 
 /// The Unix times of the years 2001 to 2286 in seconds. As milliseconds, they are all in 1970.
 const TIMES_IN_SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;
@@ -46,12 +42,9 @@ pub struct Retention {
 }
 
 /// The configs that decide how long records stay.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 struct Policy {
-    deletes: bool,
-    compacts: bool,
-    retention_ms: Option<i64>,
-    retention_bytes: Option<u64>,
+    retention: RetentionPolicy,
     /// [`Access::Hidden`] unless the topic is a mirror's copy that clients can see.
     access: Access,
 }
@@ -113,7 +106,7 @@ fn next_deletion(spans: &[Span]) -> Retention {
     }
 
     retention.next_deletion_ms = spans.iter().filter_map(Span::earliest_deletion_ms).min();
-    if !retention.is_held {
+    if !retention.is_held && max_idle_ms(spans).is_none() {
         retention.next_deletion_by_ms = spans.iter().filter_map(Span::latest_deletion_ms).min();
     }
     retention
@@ -126,9 +119,15 @@ fn is_held(spans: &[Span]) -> bool {
     })
 }
 
+/// Returns for how long retention waits for a group that is no longer active, if it waits for such groups.
+fn max_idle_ms(spans: &[Span]) -> Option<u64> {
+    spans.iter().find_map(|span| span.forecast?.max_idle_ms)
+}
+
 async fn read_policy(admin: &Admin, topic: &TopicDescription) -> Result<Policy> {
     let resource = ConfigResource::Topic(topic.name.to_string());
-    let mut described = admin.describe_named_configs(vec![resource.clone()], &CONFIGS.map(str::to_owned)).await;
+    let names = Vec::from_iter(RetentionPolicy::CONFIGS.into_iter().chain([MIRROR_ACCESS]).map(str::to_owned));
+    let mut described = admin.describe_named_configs(vec![resource.clone()], &names).await;
 
     let entries = described.remove(&resource).transpose()?.unwrap_or_default();
     Policy::of(&entries).ok_or_else(|| Error::from(ErrorCode::InvalidConfig))
@@ -157,6 +156,12 @@ impl Span {
         let forecast = self.forecast?;
         let deletion = forecast.deletion?;
         let time = deletion.time()?;
+        if time <= forecast.now && forecast.max_idle_ms.is_some() {
+            return Some(format!(
+                "The oldest segment of partition {} has expired, and goes once those groups have read it.",
+                self.partition
+            ));
+        }
         if time <= forecast.now {
             return Some(format!(
                 "The oldest segment of partition {} is due. Brokers delete such segments every \
@@ -178,8 +183,8 @@ impl Span {
             return None;
         }
         let reason = format!(
-            "The oldest record of partition {} expired {} ago, but brokers delete only whole segments, once their \
-             newest record has expired too.",
+            "The oldest record of partition {} is dated {} before the retention, but brokers delete only whole \
+             segments, and count from the arrival of their last record.",
             self.partition,
             duration(expired_ms)
         );
@@ -196,28 +201,27 @@ impl Span {
 impl Policy {
     /// Returns `None` if a config is missing or invalid.
     fn of(entries: &[ConfigEntry]) -> Option<Self> {
-        let [policy, retention_ms, retention_bytes, access] =
-            CONFIGS.map(|name| entries.iter().find(|entry| entry.name == name)?.value.as_deref());
-
-        Some(Self {
-            deletes: policy?.contains("delete"),
-            compacts: policy?.contains("compact"),
-            retention_ms: parse_limit(retention_ms?)?.and_then(|ms| ms.try_into().ok()),
-            retention_bytes: parse_limit(retention_bytes?)?,
-            access: Access::of_config(access),
-        })
+        let value_of = |name: &str| entries.iter().find(|entry| entry.name == name)?.value.as_deref();
+        Some(Self { retention: RetentionPolicy::of(value_of)?, access: Access::of_config(value_of(MIRROR_ACCESS)) })
     }
 
     /// Says what the topic keeps, and what happens next to these partitions.
-    fn explain(self, spans: &[Span], now_ms: i64) -> String {
+    fn explain(&self, spans: &[Span], now_ms: i64) -> String {
         if self.access != Access::Hidden {
             let access = self.access.name();
-            return format!("This is a mirror's {access} copy, which keeps what its source keeps until the promotion.");
+            return format!(
+                "This is a mirror's {access} copy, which keeps at least what its source keeps until the promotion."
+            );
         }
 
         let mut sentences = vec![self.describe()];
-        if !self.deletes || (self.retention_ms.is_none() && self.retention_bytes.is_none()) {
+        if !self.retention.expires() {
             return sentences.join(" ");
+        }
+
+        if let Some(max_idle_ms) = max_idle_ms(spans) {
+            let period = duration(max_idle_ms.cast_signed());
+            sentences.push(format!("Unread records stay for the groups that were active in the last {period}."));
         }
 
         if let Some(span) = spans.iter().find(|span| span.forecast.is_none()) {
@@ -233,22 +237,23 @@ impl Policy {
             sentences.extend(next.explain_deletion(now_ms).or_else(|| oldest?.explain_deletion(now_ms)));
         }
 
-        if self.retention_ms.is_some() {
+        if self.retention.max_age_ms.is_some() {
             sentences.extend(explain_timestamps(spans, now_ms));
         }
         sentences.join(" ")
     }
 
     /// Says what the topic keeps.
-    fn describe(self) -> String {
-        if !self.deletes {
-            let kept = if self.compacts { "the latest record of each key stays" } else { "records stay" };
+    fn describe(&self) -> String {
+        let RetentionPolicy { deletes, compacts, max_age_ms, max_bytes, .. } = self.retention;
+        if !deletes {
+            let kept = if compacts { "the latest record of each key stays" } else { "records stay" };
             return format!(
                 "The cleanup.policy does not include delete, so {kept} forever, whatever retention.ms says."
             );
         }
 
-        match (self.retention_ms.map(duration), self.retention_bytes.map(format_bytes)) {
+        match (max_age_ms.map(|ms| duration(ms.cast_signed())), max_bytes.map(format_bytes)) {
             (None, None) => "Records never expire, because retention.ms and retention.bytes are -1.".to_owned(),
             (None, Some(size)) => format!("Each partition keeps its newest {size} (retention.bytes), however old."),
             (Some(age), None) => format!("Records expire after {age} (retention.ms)."),
@@ -290,13 +295,11 @@ mod tests {
 
     const NOW_MS: i64 = 1_800_000_000_000;
     const HOUR_MS: i64 = 3_600_000;
-    const HOURLY: Policy = Policy {
-        deletes: true,
-        compacts: false,
-        retention_ms: Some(HOUR_MS),
-        retention_bytes: None,
-        access: Access::Hidden,
-    };
+
+    fn policy(cleanup_policy: &str, retention_ms: i64, retention_bytes: i64) -> Policy {
+        let retention = RetentionPolicy::new(&[cleanup_policy.into()], retention_ms, retention_bytes, None);
+        Policy { retention, access: Access::Hidden }
+    }
 
     fn in_hours(hours: i64) -> Timestamp {
         Timestamp::new(NOW_MS + hours * HOUR_MS)
@@ -322,14 +325,14 @@ mod tests {
         let spans = [open, Span { forecast: None, ..open }];
         let unknown = next_deletion(&spans);
         assert_eq!((unknown.next_deletion_ms, unknown.next_deletion_by_ms), (None, None));
-        assert!(HOURLY.explain(&spans, NOW_MS).contains("The next deletion is unknown"));
+        assert!(policy("delete", HOUR_MS, -1).explain(&spans, NOW_MS).contains("The next deletion is unknown"));
     }
 
     #[test]
     fn each_reason_for_old_records_is_named() {
-        let compacted = Policy { deletes: false, compacts: true, ..HOURLY };
-        let unlimited = Policy { retention_ms: None, ..HOURLY };
-        let by_size = Policy { retention_bytes: Some(1 << 30), ..unlimited };
+        let compacted = policy("compact", HOUR_MS, -1);
+        let unlimited = policy("delete", -1, -1);
+        let by_size = policy("delete", -1, 1 << 30);
         for (policy, reason) in [(compacted, "each key"), (unlimited, "never expire"), (by_size, "1.0 GiB")] {
             let explanation = policy.explain(&[], NOW_MS);
             assert!(explanation.contains(reason), "{explanation}");
@@ -337,13 +340,13 @@ mod tests {
 
         let in_seconds = (NOW_MS - NOW_MS / 1000) / HOUR_MS;
         for (span, reason) in [
-            (span([3, 0], [1, 22]), "expired 2h ago, but brokers delete only whole segments"),
+            (span([3, 0], [1, 22]), "2h before the retention, but brokers delete only whole segments"),
             (span([3, 0], [1, 22]), "lower segment.ms"),
             (span([3, 2], [-1, -1]), "log.retention.check.interval.ms"),
-            (span([3, -5], [6, 6]), "has expired too. Partition 0 has a record that is dated 5h ahead"),
+            (span([3, -5], [6, 6]), "last record. Partition 0 has a record that is dated 5h ahead"),
             (span([in_seconds, 0], [1, 1]), "seconds instead of milliseconds"),
         ] {
-            let explanation = HOURLY.explain(&[span], NOW_MS);
+            let explanation = policy("delete", HOUR_MS, -1).explain(&[span], NOW_MS);
             assert!(explanation.contains(reason), "{explanation}");
         }
     }

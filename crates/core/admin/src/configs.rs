@@ -34,6 +34,8 @@ pub struct TopicConfigs {
     pub overrides: BTreeMap<String, String>,
     /// All its configs, including the cluster's defaults.
     pub effective: BTreeMap<String, String>,
+    /// Whether the topic or its brokers set `retention.ms` or `retention.bytes`.
+    pub has_chosen_retention: bool,
 }
 
 /// How much a broker says about each config.
@@ -275,6 +277,9 @@ impl From<Vec<ConfigEntry>> for TopicConfigs {
             if entry.source == ConfigSource::Topic {
                 configs.overrides.insert(entry.name.clone(), value.clone());
             }
+
+            let is_limit = ["retention.ms", "retention.bytes"].contains(&entry.name.as_str());
+            configs.has_chosen_retention |= is_limit && entry.source != ConfigSource::Default;
             configs.effective.insert(entry.name, value);
         }
         configs

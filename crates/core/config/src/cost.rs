@@ -114,7 +114,8 @@ pub const RETENTION: Cost = Records(risk(Lowered, "Retention deletes the records
 pub const CLEANUP_POLICY: Cost =
     Records(risk(Extended, "The added policy removes records that have been kept so far."));
 
-pub(super) const HOLD: Cost =
+/// The list of groups for which retention waits.
+pub const HOLD: Cost =
     Records(risk(Shortened, "Retention deletes the expired records that it has kept for that group."));
 
 /// The switch of tiered storage.
@@ -149,8 +150,8 @@ pub(super) const FLUSH_BEFORE_ACK: Cost = Durability(risk(
 
 pub(super) const TIMESTAMP_TYPE: Cost = Durability(risk(
     Changed,
-    "With LogAppendTime, new records lose their producer's timestamp. With CreateTime, retention goes by that \
-     timestamp, and can delete them at once.",
+    "With LogAppendTime, new records lose their producer's timestamp. With CreateTime, they do not store the time of \
+     their arrival.",
 ));
 
 pub(super) const PRODUCER_EXPIRY: Cost = Durability(risk(

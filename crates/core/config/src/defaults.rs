@@ -2,7 +2,7 @@
 //!
 //! `ottla.defaults=kafka` selects Kafka's side of both tables. `docs/reference/defaults.md` is generated from them.
 
-use super::{ConfigKey, Key, broker, group};
+use super::{ConfigKey, Key, broker, group, topic};
 
 /// The value of `ottla.defaults`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -92,6 +92,12 @@ pub const DIFFERENCES: &[Difference] = &[
     ),
     differs(broker::OTTLA_DELETE_INTERNAL_TOPIC_ENABLE, "true", "One request can delete the offsets of all groups."),
     derived(
+        topic::OTTLA_RETENTION_HOLD_ACTIVE_MS,
+        "0",
+        "2592000000 (30 days) unless a retention is set, otherwise 0",
+        "A group that is down for a week loses records, however much room the disks have.",
+    ),
+    derived(
         broker::OFFSETS_RETENTION_MINUTES,
         "10080",
         "At least 10080, and as long as the records, if there is memory",
@@ -125,6 +131,12 @@ pub const RULES: &[Rule] = &[
         kafka: "Its groups start there at `auto.offset.reset`",
         ottla: "They start at the beginning",
         reason: "Most clients default to `latest`, and skip what is written until they notice the partitions.",
+    },
+    Rule {
+        situation: "A record [arrives](retention.md#the-age-of-a-record) with an old timestamp",
+        kafka: "`retention.ms` counts from that timestamp",
+        ottla: "It counts from the arrival",
+        reason: "A backfill is acknowledged, and deleted at the next check.",
     },
     Rule {
         situation: "A client names a topic that [was deleted](clusters.md#deleted-topics)",

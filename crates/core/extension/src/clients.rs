@@ -26,8 +26,8 @@ pub struct Query {
     pub topic: Option<String>,
     /// Only the clients with this `client.id`.
     pub client_id: Option<String>,
-    /// Only the clients that have had an error, a missing subscription, records past their retention or `acks=0` within
-    /// this time. A broker leaves out the others, even if they match on another broker.
+    /// Only the clients that have had an error, a missing subscription or `acks=0` within this time. A broker leaves out
+    /// the others, even if they match on another broker.
     pub troubled_within_ms: Option<i64>,
 }
 
@@ -122,10 +122,6 @@ pub struct ProducedTopic {
     pub is_idempotent: bool,
     /// Whether any recent batch was part of a transaction.
     pub is_transactional: bool,
-    /// The lowest of the recent batches' largest timestamps.
-    pub oldest_timestamp_ms: Option<i64>,
-    /// Whether the topic's retention had already passed for that timestamp.
-    pub is_past_retention: bool,
 }
 
 /// A client's reads from one topic.
@@ -235,10 +231,6 @@ impl ProducedTopic {
     pub fn is_unacknowledged(&self) -> bool {
         self.acks.contains("0")
     }
-
-    fn may_lose_records(&self) -> bool {
-        self.is_past_retention || self.is_unacknowledged()
-    }
 }
 
 impl Client {
@@ -257,7 +249,7 @@ impl Client {
     fn is_troubled_since(&self, since_ms: i64) -> bool {
         self.errors.iter().any(|error| error.last_seen_ms >= since_ms)
             || self.missing_subscriptions.iter().any(|missing| missing.last_seen_ms >= since_ms)
-            || self.produces.iter().any(|writes| writes.may_lose_records() && writes.last_used_ms >= since_ms)
+            || self.produces.iter().any(|writes| writes.is_unacknowledged() && writes.last_used_ms >= since_ms)
     }
 
     fn uses(&self, topic: &str) -> bool {

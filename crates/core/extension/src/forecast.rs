@@ -12,6 +12,8 @@ pub struct Forecast {
     pub deletion: Option<Deletion>,
     /// Whether held retention postpones the deletion.
     pub waits_for: WaitsFor,
+    /// Retention also waits for any group that has been idle for less than this. See [`Self::for_idle_group`].
+    pub max_idle_ms: Option<u64>,
     /// The size of the records before the offset, if that was requested.
     pub bytes_below: Option<BytesBelow>,
     /// The size of the segments before the record's that have reached a limit. Only the broker itself needs it.
@@ -57,7 +59,7 @@ pub struct SizeLimit {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WaitsFor {
-    /// The topic has no hold, or a suspended one for other groups.
+    /// The topic lists no group, or its hold is suspended and is for other groups.
     #[default]
     NoGroup,
     /// The hold includes the group that the request names, but is suspended.
@@ -85,6 +87,24 @@ impl Forecast {
     pub fn ms_until(&self, time: Timestamp) -> u64 {
         time.get().saturating_sub(self.now.get()).try_into().unwrap_or(0)
     }
+
+    /// Returns the forecast for a group that was last active in the topic `idle_ms` ago, which the leader cannot know.
+    ///
+    /// For the first half of [`Self::max_idle_ms`], the group counts as held. Then its records get the time at which
+    /// retention stops waiting, so that a warning precedes their deletion.
+    #[must_use]
+    pub fn for_idle_group(mut self, idle_ms: u64) -> Self {
+        let Some(left_ms) = self.max_idle_ms.and_then(|max_idle_ms| max_idle_ms.checked_sub(idle_ms)) else {
+            return self;
+        };
+
+        if left_ms > idle_ms {
+            self.waits_for = WaitsFor::ThisGroup;
+        } else if let Some(deletion) = &mut self.deletion {
+            deletion.postpone(Timestamp::new(self.now.get().saturating_add_unsigned(left_ms)));
+        }
+        self
+    }
 }
 
 impl Deletion {
@@ -94,5 +114,15 @@ impl Deletion {
         let by_time = self.by_time.map(|limit| limit.earliest);
         let by_size = self.by_size.and_then(|limit| limit.expected);
         [by_time, by_size].into_iter().flatten().min()
+    }
+
+    fn postpone(&mut self, until: Timestamp) {
+        if let Some(limit) = &mut self.by_time {
+            limit.earliest = limit.earliest.max(until);
+            limit.latest = limit.latest.map(|latest| latest.max(until));
+        }
+        if let Some(limit) = &mut self.by_size {
+            limit.expected = limit.expected.map(|expected| expected.max(until));
+        }
     }
 }

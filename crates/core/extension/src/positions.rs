@@ -40,6 +40,9 @@ pub struct Positions {
     pub slowest: Vec<(LogId, Position)>,
     /// Whether a share group counts, whose positions only the share coordinators have.
     pub has_share_groups: bool,
+    /// The share groups that count only because they are active in a topic, which those coordinators cannot know.
+    #[serde(default)]
+    pub active_share_groups: Vec<(TopicId, Arc<str>)>,
 }
 
 /// How far a group has read a partition. A slower position is less, and an unknown one is the least.

@@ -33,6 +33,11 @@ pub enum NodeProblem {
         /// Whether they serve every address, and not only trusted networks.
         serves_everyone: bool,
     },
+    /// The node's wall clock differs from the time on which most nodes agree (ADR 0053).
+    WrongClock {
+        /// How far it is ahead. Negative if it is behind.
+        ahead_ms: i64,
+    },
     /// A disk, a link or a follower is alive, but holds writes back (ADR 0032).
     Stall(Stall),
     /// The log directory with this path rejects writes for lack of space.
@@ -155,6 +160,9 @@ pub struct HoldProblem {
     pub held_bytes: u64,
     /// Whether ordinary retention applies, because the volume is nearly full.
     pub is_suspended: bool,
+    /// Whether the topic does not list the group, and waits for it only because it is active.
+    #[serde(default)]
+    pub is_unlisted: bool,
     /// The log directory, unless the records leave it for tiered storage, or the reader may not see it.
     pub log_dir: Option<HoldingDir>,
 }
@@ -341,6 +349,7 @@ impl NodeProblem {
             | Self::MetadataDamaged
             | Self::AccessOnHold
             | Self::Open { .. }
+            | Self::WrongClock { .. }
             | Self::Stall(_)
             | Self::LogDirFull(_)
             | Self::LowSpace(_)

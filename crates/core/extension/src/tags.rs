@@ -134,6 +134,9 @@ tags! {
     AWAITS_FOLLOWERS_TAG: () = 20_301 in BrokerHeartbeatRequest;
     /// The bytes in the broker's memory pool, without those of partitions and configs, as a `uint64` (ADR 0033).
     STATE_BYTES_TAG: u64 = 20_302 in BrokerHeartbeatRequest;
+    /// In a request, the broker's wall clock. In a response, the time on which most nodes agree. Both are in ms since
+    /// the Unix epoch, as an `int64` (ADR 0053).
+    CLOCK_TAG: Timestamp = 20_303 in BrokerHeartbeatRequest, BrokerHeartbeatResponse;
     /// Empty. Requests the write rates of the replicas (ADR 0034).
     WANTS_WRITE_RATES_TAG: () = 20_300 in DescribeLogDirsRequest;
     /// The bytes per second that producers have recently written to the replica, as a `uint64`.
@@ -153,6 +156,10 @@ tags! {
     /// In a brief response: the JSON of `Restarts`, if the group's consumers of this topic keep restarting. The entry
     /// has no partitions if the group has no offset in the topic (ADR 0012).
     RESTARTS_TAG: Restarts = 20_551 in offset_fetch_response::OffsetFetchResponseTopics;
+    /// In a brief response, and for a share group: the ms since the group was last active in this topic, as a `uint64`.
+    /// It is left out while the group is active (ADR 0048).
+    IDLE_TAG: u64 = 20_552 in offset_fetch_response::OffsetFetchResponseTopics,
+        describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseTopic;
     /// Empty. Marks the fetch of a tool that only looks at records, which does not count as a use of their topic
     /// (ADR 0035).
     INSPECTION_TAG: () = 20_300 in FetchRequest;
@@ -178,6 +185,12 @@ tags! {
     /// To a follower, with the records of a compacted log: the offset below which tombstones and transaction markers
     /// have expired (`int64`), and a fingerprint of their offsets (`uint64`) (ADR 0046).
     OMISSIONS_TAG: Omissions = 20_300 in fetch_response::PartitionData;
+    /// To a follower that has yet to apply the log start offset: the offset below which deleted records must be erased,
+    /// as an `int64`. Retention has deleted those from there on (ADR 0049).
+    ERASED_BELOW_TAG: Offset = 20_301 in fetch_response::PartitionData;
+    /// To a follower, with records that are not new: a time by which they had arrived, as an `int64` (ADR 0053).
+    /// In `__remote_log_metadata`: the same for a segment.
+    ARRIVAL_TAG: Timestamp = 20_302 in fetch_response::PartitionData, RemoteLogSegmentMetadataRecord;
     /// From a replica that unclean recovery inspects: the leader epoch of its last committed record (`int32`, -1 if
     /// unknown), and its high watermark (`int64`) (ADR 0009).
     COMMITTED_END_TAG: (Option<LeaderEpoch>, Offset) = 20_300 in offset_for_leader_epoch_response::EpochEndOffset;
@@ -216,6 +229,9 @@ tags! {
     /// In `__consumer_offsets`: the number of partitions that the topic had when the group began to consume it, as a
     /// `uint32`. It is left out if the topic was created with that number (ADR 0052).
     KNOWN_PARTITIONS_TAG: u32 = 20_303 in OffsetCommitValue;
+    /// In `__consumer_offsets`, with the last offset of a commit: a regular expression for all the patterns to which
+    /// the group's members subscribe, in UTF-8 (ADR 0048).
+    PATTERN_TAG: String = 20_304 in OffsetCommitValue;
     /// Empty. In the metadata log: the partition was added to an existing topic (ADR 0052).
     ADDED_PARTITION_TAG: () = 20_302 in PartitionRecord;
     /// In the metadata log: the time of a topic's deletion (`int64`), and then its name in UTF-8, which is not created

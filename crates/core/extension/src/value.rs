@@ -53,6 +53,7 @@ big_endian! {
     LeaderEpoch: i32, LeaderEpoch::get, LeaderEpoch::from_wire;
     NodeId: i32, NodeId::get, NodeId::from_wire;
     Offset: i64, Offset::get, Offset::from_wire;
+    Timestamp: i64, Timestamp::get, Timestamp::from_wire;
     TopicId: u128, TopicId::as_u128, |id| Some(TopicId::from_u128(id));
 }
 

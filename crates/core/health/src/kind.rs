@@ -90,6 +90,7 @@ kinds! {
     "memory_budgets": Nodes, limits::MemoryBudgets;
     "connection_limits": Nodes, limits::ConnectionLimits;
     "expiring_certificates": Nodes, limits::ExpiringCertificates;
+    "wrong_clocks": Nodes, nodes::WrongClocks;
     "different_settings": Nodes, nodes::DifferentSettings;
     "unrepairable_records": Storage, replicas::UnrepairableRecords;
     "damaged_records": Storage, replicas::DamagedRecords;
@@ -135,7 +136,6 @@ kinds! {
     "fenced_producers": Applications, writes::FencedProducers;
     "rejected_records": Applications, writes::RejectedRecords;
     "blocked_writes": Applications, writes::BlockedWrites;
-    "expired_timestamps": Applications, writes::ExpiredTimestamps;
     "out_of_range": Applications, requests::OutOfRange;
     "removed_from_group": Applications, requests::RemovedFromGroup;
     "throttled": Applications, settings::Throttled;

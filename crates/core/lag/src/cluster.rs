@@ -59,6 +59,7 @@ impl Topics {
             committed: self.existing(offsets.committed, cluster),
             share: self.existing(offsets.share, cluster),
             restarts: offsets.restarts,
+            idle_ms: offsets.idle_ms,
         };
         let members = members.into_iter().map(Arc::new).collect();
         Group { id: id.into(), group_type, epoch, state, assignor, members, offsets }
@@ -86,7 +87,8 @@ impl Topics {
             let share = (group.group_type == GroupType::Share).then_some(ShareLag { members, delivery: None });
             let committed = group.offsets.get(&partition);
             let owner = if share.is_none() { owner.cloned() } else { None };
-            Some(PartitionLag { committed, owner, share, ..self.partition(&partition, cluster)? })
+            let idle_ms = group.offsets.idle_ms.get(&partition.topic).copied().unwrap_or(0);
+            Some(PartitionLag { committed, owner, share, idle_ms, ..self.partition(&partition, cluster)? })
         });
         partitions.collect()
     }

@@ -45,6 +45,8 @@ pub struct Offsets {
     pub uncommitted_topics: Vec<Arc<str>>,
     /// The topics whose consumers keep restarting. `None` if the coordinator cannot report that, as with Apache Kafka.
     pub restarts: Option<BTreeMap<Arc<str>, Restarts>>,
+    /// The ms since the group was last active in each topic, if it is known not to be active there now.
+    pub idle_ms: BTreeMap<Arc<str>, u64>,
 }
 
 /// A group and its lag.

@@ -114,6 +114,7 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
             group.offsets.committed.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.share.retain(|partition, _| is_visible(&partition.topic));
             group.offsets.uncommitted_topics.retain(&mut is_visible);
+            group.offsets.idle_ms.retain(|topic, _| is_visible(topic));
             if let Some(restarts) = &mut group.offsets.restarts {
                 restarts.retain(|topic, _| is_visible(topic));
             }

@@ -4,6 +4,7 @@ use alloc::sync::Arc;
 
 use ottla_client_core::{MemberDescription, TopicPartition};
 use ottla_extension::forecast::{Forecast, WaitsFor};
+use ottla_extension::hold::ACTIVE_MS;
 use ottla_extension::problem::StuckProblem;
 use ottla_protocol::ids::{Offset, PartitionName, ProducerId, Timestamp, TopicId};
 
@@ -43,6 +44,8 @@ pub struct PartitionLag {
     /// What retention will do to the next record to consume. `None` if there is no such record, or if the leader did
     /// not report it, which Apache Kafka never does.
     pub forecast: Option<Arc<Forecast>>,
+    /// The ms since the group was last active in the topic. It is 0 if it is active, or if that is unknown.
+    pub idle_ms: u64,
     /// Whether the lag is shrinking or growing; `None` if `bounds` is `None`, or the group is not monitored.
     pub trend: Option<Trend>,
     /// The offset advances from which `trend` was computed; `None` until two commits have been seen at least 4 s apart,
@@ -117,6 +120,7 @@ impl PartitionLag {
             records: None,
             age_ms: None,
             forecast: None,
+            idle_ms: 0,
             trend: None,
             advance: None,
             verdict: Verdict::Unknown,
@@ -142,6 +146,13 @@ impl PartitionLag {
     #[must_use]
     pub fn is_held(&self) -> bool {
         self.forecast.as_ref().is_some_and(|forecast| forecast.waits_for == WaitsFor::ThisGroup)
+    }
+
+    /// Returns whether the group has left the topic for so long that its lag there concerns nobody.
+    #[must_use]
+    pub fn is_abandoned(&self) -> bool {
+        let awaited_ms = self.forecast.as_ref().and_then(|forecast| forecast.max_idle_ms);
+        self.idle_ms >= awaited_ms.map_or(ACTIVE_MS, |awaited_ms| awaited_ms.max(ACTIVE_MS))
     }
 
     /// Returns the ms until retention may delete the next record to consume, or `None` if no such time is known.

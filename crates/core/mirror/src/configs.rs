@@ -1,7 +1,9 @@
 //! Decides which configs the copy of a topic gets.
 
 use ottla_admin::{ConfigChanges, NewTopic};
+use ottla_config::topic::hold::{ACTIVE_MS, HOLD_ACTIVE_MS};
 use ottla_config::topic::restore::RESTORE_ID;
+use ottla_config::topic::retention::RetentionPolicy;
 use ottla_config::{Owner, Scope};
 use ottla_extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
@@ -47,6 +49,7 @@ const FOREVER_MS: i64 = 100 * 365 * 86_400_000;
 pub(crate) struct Defaults {
     pub(crate) replication_factor: i16,
     configs: Configs,
+    has_chosen_retention: bool,
 }
 
 /// The configs of a copy.
@@ -66,7 +69,8 @@ impl Defaults {
         // The controller describes the topic only to a user with DESCRIBE_CONFIGS.
         let denied = destination.side.error(ErrorCode::TopicAuthorizationFailed);
         let replication_factor = created.replication_factor.ok_or(denied)?;
-        Ok(Self { replication_factor, configs: TopicConfigs::from(created.configs).effective })
+        let TopicConfigs { effective, has_chosen_retention, .. } = created.configs.into();
+        Ok(Self { replication_factor, configs: effective, has_chosen_retention })
     }
 
     pub(crate) fn translate(&self, source: &TopicConfigs, settings: &Settings) -> Translation {
@@ -85,6 +89,11 @@ impl Defaults {
             if let Some(value) = effective_value(source, name).filter(|value| self.configs.get(name) != Some(value)) {
                 translation.configs.insert(name.to_owned(), value.clone());
             }
+        }
+
+        // The retention of the destination's brokers would end the default hold.
+        if self.has_chosen_retention && !source.has_chosen_retention && is_wanted(HOLD_ACTIVE_MS) {
+            translation.configs.entry(HOLD_ACTIVE_MS.to_owned()).or_insert_with(|| ACTIVE_MS.to_string());
         }
 
         // Redpanda's default is -1, which means never.
@@ -133,13 +142,8 @@ pub(crate) fn tombstone_retention_ms(source: &TopicConfigs) -> Option<i64> {
 /// Returns whether retention or compaction would remove records from a copy that the source keeps. Only the operator's
 /// settings can cause that. The arguments are effective configs.
 pub(crate) fn keeps_less(copy: &Configs, source: &Configs) -> bool {
-    // A negative limit, or none, is infinite.
-    let limit = |configs: &Configs, name| configs.get(name).and_then(|it| it.parse::<u64>().ok()).unwrap_or(u64::MAX);
-    let has_policy = |configs: &Configs, policy| configs.get("cleanup.policy").is_some_and(|it| it.contains(policy));
-
-    let has_new_policy = ["delete", "compact"].into_iter().any(|it| has_policy(copy, it) && !has_policy(source, it));
-    let has_lower_limit = ["retention.ms", "retention.bytes"].into_iter().any(|it| limit(copy, it) < limit(source, it));
-    has_new_policy || (has_lower_limit && has_policy(copy, "delete"))
+    let policy = |configs: &Configs| RetentionPolicy::of(|name| configs.get(name).map(String::as_str));
+    policy(copy).zip(policy(source)).is_some_and(|(copy, source)| copy.keeps_less_than(&source))
 }
 
 /// Before Kafka 3.6, one config limited timestamps in both directions (KIP-937).
@@ -154,12 +158,15 @@ fn effective_value<'a>(source: &'a TopicConfigs, name: &str) -> Option<&'a Strin
 
 fn is_portable(name: &str) -> bool {
     let is_setting = Scope::Topic.find(name).is_some() && Scope::Topic.owner(name) == Owner::Portable;
-    is_setting && !OF_THE_SOURCE.iter().any(|start| name.starts_with(start))
+    let is_of_the_source = OF_THE_SOURCE.iter().any(|start| name.starts_with(start));
+    is_setting && (!is_of_the_source || RetentionPolicy::CONFIGS.contains(&name))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const HOLD: &str = "ottla.retention.hold.groups";
 
     fn configs(pairs: &[(&str, &str)]) -> Configs {
         pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
@@ -178,13 +185,18 @@ mod tests {
         ];
         let mut overrides = configs(&skipped.map(|name| (name, "1")));
         overrides.insert("segment.ms".into(), "5".into());
+        overrides.insert(HOLD.into(), "billing".into());
         let effective = configs(&[("cleanup.policy", "compact"), ("retention.ms", "7"), ("flush.ms", "1")]);
 
         let defaults = configs(&[("cleanup.policy", "delete"), ("retention.ms", "7")]);
-        let defaults = Defaults { replication_factor: 3, configs: defaults };
-        let translation = defaults.translate(&TopicConfigs { overrides, effective }, &Settings::default());
+        let defaults = Defaults { replication_factor: 3, has_chosen_retention: false, configs: defaults };
+        let translation =
+            defaults.translate(&TopicConfigs { overrides, effective, ..TopicConfigs::default() }, &Settings::default());
 
-        assert_eq!(translation.configs, configs(&[("cleanup.policy", "compact"), ("segment.ms", "5")]));
+        assert_eq!(
+            translation.configs,
+            configs(&[("cleanup.policy", "compact"), (HOLD, "billing"), ("segment.ms", "5")])
+        );
         assert_eq!(translation.skipped, skipped);
     }
 
@@ -193,7 +205,7 @@ mod tests {
         let limits = |ms| configs(&[("message.timestamp.after.max.ms", ms), ("message.timestamp.before.max.ms", ms)]);
         let effective = configs(&[("message.timestamp.difference.max.ms", "9")]);
 
-        let defaults = Defaults { replication_factor: 3, configs: limits("1") };
+        let defaults = Defaults { replication_factor: 3, has_chosen_retention: false, configs: limits("1") };
         let source = TopicConfigs { effective, ..TopicConfigs::default() };
         assert_eq!(defaults.translate(&source, &Settings::default()).configs, limits("9"));
     }
@@ -209,21 +221,28 @@ mod tests {
         assert_eq!(tombstone_retention_ms(&topic("delete", "100")), None);
         assert_eq!(tombstone_retention_ms(&topic("compact", "-1")), None);
 
-        let defaults = Defaults { replication_factor: 3, configs: Configs::new() };
+        let defaults = Defaults { replication_factor: 3, has_chosen_retention: false, configs: Configs::new() };
         let copy = defaults.translate(&topic("compact", "-1"), &Settings::default()).configs;
         assert_eq!(copy[TOMBSTONE_RETENTION], FOREVER_MS.to_string());
     }
 
     #[test]
-    fn a_copy_keeps_less_with_a_lower_limit_or_a_further_policy() {
-        let topic = |policy, retention_ms| configs(&[("cleanup.policy", policy), ("retention.ms", retention_ms)]);
+    fn the_default_hold_survives_a_destination_whose_brokers_have_a_retention() {
+        let defaults = Defaults { replication_factor: 1, has_chosen_retention: true, configs: Configs::new() };
+        let has_hold = |has_chosen_retention| {
+            let source = TopicConfigs { has_chosen_retention, ..TopicConfigs::default() };
+            defaults.translate(&source, &Settings::default()).configs.contains_key(HOLD_ACTIVE_MS)
+        };
+        assert_eq!([false, true].map(has_hold), [true, false]);
+    }
 
-        assert!(keeps_less(&topic("delete", "5"), &topic("delete", "6")));
-        assert!(keeps_less(&topic("delete", "5"), &topic("delete", "-1")));
-        assert!(keeps_less(&topic("compact,delete", "5"), &topic("compact", "5")));
-        assert!(keeps_less(&topic("compact", "5"), &topic("delete", "5")));
+    #[test]
+    fn a_copy_without_the_hold_of_its_source_keeps_less() {
+        let topic = |groups| {
+            configs(&[("cleanup.policy", "delete"), ("retention.ms", "5"), ("retention.bytes", "-1"), (HOLD, groups)])
+        };
 
-        assert!(!keeps_less(&topic("delete", "-1"), &topic("delete", "5")));
-        assert!(!keeps_less(&topic("compact", "5"), &topic("compact,delete", "6")));
+        assert!(keeps_less(&topic(""), &topic("billing")));
+        assert!(!keeps_less(&topic("billing"), &topic("billing")));
     }
 }

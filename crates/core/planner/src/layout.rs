@@ -172,6 +172,13 @@ impl Disk {
         self.usable_bytes / 2 < self.reserve_bytes()
     }
 
+    /// Returns how many bytes can be added before the volume is *tight*: its free space is less than three times that
+    /// of a [nearly full](Self::is_nearly_full) one.
+    #[must_use]
+    pub fn bytes_until_tight(&self) -> u64 {
+        if self.total_bytes == 0 { u64::MAX } else { self.usable_bytes.saturating_sub(3 * self.reserve_bytes()) }
+    }
+
     /// Returns how many bytes can be added before the volume is [nearly full](Self::is_nearly_full).
     #[must_use]
     pub fn capacity_bytes(&self) -> u64 {

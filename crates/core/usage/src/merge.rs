@@ -73,11 +73,6 @@ fn add_writes(newest: &mut ProducedTopic, older: ProducedTopic) {
         newest.compression.extend(older.compression);
         newest.is_idempotent &= older.is_idempotent;
         newest.is_transactional |= older.is_transactional;
-
-        if older.is_past_retention {
-            newest.is_past_retention = true;
-            newest.oldest_timestamp_ms = older.oldest_timestamp_ms;
-        }
     }
 
     newest.records_per_second += older.records_per_second;

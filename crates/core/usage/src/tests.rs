@@ -18,9 +18,7 @@ const MAX_BYTES: usize = 64 << 10;
 const ORDERS_ID: TopicId = TopicId::from_u128(7);
 
 /// Only `orders` exists.
-struct Topics {
-    retention_ms: Option<i64>,
-}
+struct Topics;
 
 impl Catalog for Topics {
     fn topic_name(&self, topic: &TopicKey) -> Option<String> {
@@ -32,10 +30,6 @@ impl Catalog for Topics {
 
     fn exists(&self, topic: &str) -> bool {
         topic == "orders"
-    }
-
-    fn retention_ms(&self, _topic: &str) -> Option<i64> {
-        self.retention_ms
     }
 
     fn has_leader_only_acks(&self, _topic: &str) -> bool {
@@ -52,8 +46,7 @@ struct Broker {
 
 impl Broker {
     fn new() -> Self {
-        let mut broker =
-            Self { tracker: Tracker::new(MAX_BYTES), topics: Topics { retention_ms: None }, connection: 0, now_ms: 1 };
+        let mut broker = Self { tracker: Tracker::new(MAX_BYTES), topics: Topics, connection: 0, now_ms: 1 };
         broker.connect("librdkafka", "2.3.0");
         broker
     }
@@ -174,14 +167,9 @@ fn a_client_is_compared_with_the_present_topics() {
     broker.produce("shop", "orders", 1, &[ErrorCode::None, ErrorCode::UnknownTopicOrPartition]);
     broker.produce("shop", "ordres", 1, &[ErrorCode::UnknownTopicOrPartition]);
 
-    for (retention_ms, is_past_retention) in [(None, false), (Some(2_000_000), false), (Some(500_000), true)] {
-        broker.topics.retention_ms = retention_ms;
-        let client = broker.client("shop").unwrap();
-
-        assert_eq!(client.produces[0].is_past_retention, is_past_retention);
-        let missing = client.errors.iter().filter(|error| error.is_topic_missing);
-        assert_eq!(Vec::from_iter(missing.map(|error| error.topic.as_deref())), [Some("ordres")]);
-    }
+    let client = broker.client("shop").unwrap();
+    let missing = client.errors.iter().filter(|error| error.is_topic_missing);
+    assert_eq!(Vec::from_iter(missing.map(|error| error.topic.as_deref())), [Some("ordres")]);
 }
 
 #[test]

@@ -7,8 +7,6 @@ use ottla_protocol::records::{BatchHeader, Compression};
 use crate::rate::Rate;
 use crate::report::{ConsumedTopic, ProducedTopic, SETTINGS_WINDOW_MS};
 
-/// How long a batch's timestamp is remembered once the client writes newer ones.
-const TIMESTAMP_WINDOW_MS: i64 = 30_000;
 const ACKS: [(i16, &str); 3] = [(0, "0"), (1, "1"), (-1, "all")];
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
@@ -25,17 +23,9 @@ pub(crate) struct TopicActivity {
     codecs_ms: [Option<i64>; CODECS.len()],
     not_idempotent_ms: Option<i64>,
     transactional_ms: Option<i64>,
-    oldest: Option<OldestBatch>,
     bytes_out: Rate,
     read_ms: Option<i64>,
     is_read_committed: Option<bool>,
-}
-
-/// The recent batch with the lowest timestamp.
-#[derive(Debug, Clone, Copy)]
-struct OldestBatch {
-    timestamp_ms: i64,
-    written_ms: i64,
 }
 
 impl TopicActivity {
@@ -59,17 +49,6 @@ impl TopicActivity {
         }
         if batch.attributes.is_transactional() {
             self.transactional_ms = Some(now_ms);
-        }
-
-        self.see_timestamp(batch.max_timestamp.get(), now_ms);
-    }
-
-    fn see_timestamp(&mut self, timestamp_ms: i64, now_ms: i64) {
-        self.oldest.take_if(|oldest| oldest.written_ms < now_ms - TIMESTAMP_WINDOW_MS);
-
-        // Retention uses the time of the write for a batch without a timestamp.
-        if timestamp_ms >= 0 && self.oldest.is_none_or(|oldest| timestamp_ms <= oldest.timestamp_ms) {
-            self.oldest = Some(OldestBatch { timestamp_ms, written_ms: now_ms });
         }
     }
 
@@ -103,8 +82,6 @@ impl TopicActivity {
             compression: recent(&CODECS.map(|codec| codec.to_string()), &self.codecs_ms),
             is_idempotent: !is_recent(self.not_idempotent_ms),
             is_transactional: is_recent(self.transactional_ms),
-            oldest_timestamp_ms: self.oldest.map(|oldest| oldest.timestamp_ms),
-            is_past_retention: false,
         })
     }
 

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_engine::config::ConfigMap;
+use ottla_engine::config::topic::hold::Hold;
 use ottla_engine::config::topic::restore::RESTORE_ID;
+use ottla_engine::config::{ConfigMap, TopicConfig};
 use ottla_engine::metadata::{Topic, topic_config};
 use ottla_engine::restore::Source;
 use ottla_protocol::ids::Timestamp;
@@ -50,7 +51,12 @@ impl Restore {
         plans: impl Iterator<Item = &PartitionPlan>,
         now: Timestamp,
     ) -> Result<Option<ExpiredTopic>, RestoreError> {
-        let config = topic_config(source.image(), &self.config, topic).log;
+        let TopicConfig { log: config, retention, .. } = topic_config(source.image(), &self.config, topic);
+        // Such a topic deletes only what its groups have read, as it did before the backup.
+        if retention.hold.as_ref().is_some_and(Hold::has_list) {
+            return Ok(None);
+        }
+
         let checks = stream::iter(plans).map(|plan| self.backup.predict_expiry(plan, &config, now));
         let partitions: Vec<_> = checks.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS, Hold};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 /// A topic to be created.
@@ -33,7 +33,7 @@ impl PlannedTopic {
     /// Returns the groups for which retention waits.
     pub(crate) fn hold(&self) -> Option<Hold> {
         let (_, groups) = self.configs.iter().find(|(name, _)| *name == HOLD_GROUPS)?;
-        Hold::of(groups.split(',').map(str::to_owned))
+        Hold::parse(groups, self.setting(HOLD_ACTIVE_MS).map_or(0, i64::unsigned_abs))
     }
 
     /// Returns a numeric config override.

@@ -40,7 +40,7 @@ export function EditConfig({ resource, config }: { resource: ConfigResource; con
       preview={({ changes, impact, warnings }) => (
         <>
           {!config.is_sensitive && <Diff lines={changes.flatMap(diffOf)} />}
-          {impact && <ImpactPreview impact={impact} isAboutRecords={config.cost === "records"} />}
+          {impact && <ImpactPreview impact={impact} />}
           <Warnings warnings={warnings} />
         </>
       )}

@@ -1,5 +1,6 @@
 import { count } from "../../text/format";
 import type { Group, GroupPartition, LagFinding, LagSample, Problem } from "../api/schema";
+import { HoldButton } from "../configs/hold";
 import { compact, integer, timeSpan } from "../format";
 import { recordLink } from "../records/link";
 import { url } from "../router";
@@ -70,11 +71,17 @@ export function Lag({ group }: { group: Group }) {
     <>
       <p class="verdict">
         {headline(group)} {worst?.note} {worst && describeRates(worst)}
+        {group.findings.some(({ is_held }) => is_held) && " Retention keeps its unread records."}
       </p>
       <ProblemList
         problems={group.problems}
         isOwnPage
-        action={(problem) => <ProblemRecord problem={problem} group={group} />}
+        action={(problem) => (
+          <>
+            {problem.kind === "expiring_records" && <HoldButton problem={problem} />}
+            <ProblemRecord problem={problem} group={group} />
+          </>
+        )}
       />
       {samples.length > 0 && (
         <div class="columns">

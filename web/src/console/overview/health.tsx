@@ -1,6 +1,7 @@
 import { count } from "../../text/format";
 import type { Health, Problem } from "../api/schema";
 import { ElectButton } from "../brokers/balancing";
+import { HoldButton } from "../configs/hold";
 import { printable } from "../printable";
 import { Icon } from "../ui/icon";
 import { Status, type Tone } from "../ui/status";
@@ -38,4 +39,7 @@ export function Impact({ impact: [first, ...rest] }: Health) {
   );
 }
 
-export const remedyButton = ({ kind }: Problem) => kind === "misplaced_leaders" && <ElectButton appearance="small" />;
+export function remedyButton(problem: Problem) {
+  if (problem.kind === "expiring_records") return <HoldButton problem={problem} />;
+  return problem.kind === "misplaced_leaders" && <ElectButton appearance="small" />;
+}

@@ -6,8 +6,8 @@ import { Missing } from "../ui/loaded";
 const MAX_GROUPS = 3;
 
 /** How many records a change deletes, and which groups lose records that they have not consumed. */
-export function ImpactPreview({ impact, isAboutRecords = true }: { impact: Impact; isAboutRecords?: boolean }) {
-  const { summary, groups, warnings } = impact;
+export function ImpactPreview({ impact }: { impact: Impact }) {
+  const { summary, groups, has_checked_groups, warnings } = impact;
   const rest = groups.slice(MAX_GROUPS);
   return (
     <>
@@ -22,7 +22,7 @@ export function ImpactPreview({ impact, isAboutRecords = true }: { impact: Impac
             {rest.map(describe)}
           </details>
         )}
-        {isAboutRecords && groups.length + warnings.length === 0 && <p>No consumer group loses unread records.</p>}
+        {has_checked_groups && groups.length + warnings.length === 0 && <p>No consumer group loses unread records.</p>}
       </div>
       <Missing reasons={warnings} />
     </>
@@ -31,6 +31,6 @@ export function ImpactPreview({ impact, isAboutRecords = true }: { impact: Impac
 
 const describe = ({ group, member_count, unread_records }: AffectedGroup) => (
   <p>
-    Group <code>{group}</code> ({count(member_count, "member")}) loses {count(unread_records, "unread record")}.
+    Group <code>{group}</code> ({count(member_count, "member")}) loses up to {count(unread_records, "unread record")}.
   </p>
 );

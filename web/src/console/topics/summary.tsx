@@ -44,9 +44,9 @@ export function TopicSummary({ topic }: { topic: Topic }) {
 
 function nextDeletion(retention?: Retention): string {
   if (retention?.next_deletion_ms == null) return "—";
-  if (retention.is_held) return "waits for groups";
 
   const earliest_ms = retention.next_deletion_ms - Date.now();
+  if (retention.is_held && earliest_ms <= 0) return "once its groups have read them";
   if (retention.next_deletion_by_ms === null)
     return earliest_ms > 0 ? `in ${timeSpan(earliest_ms)} or later` : "from now on";
 

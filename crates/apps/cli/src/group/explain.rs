@@ -118,7 +118,7 @@ fn fields(finding: &Finding) -> impl Iterator<Item = (&str, Cell)> {
 
 fn retention(finding: &Finding) -> Option<String> {
     match finding.deleted_in_ms {
-        Some(0) => Some("deletes unread records at its next check".to_owned()),
+        Some(0) => Some("may delete unread records at its next check".to_owned()),
         Some(ms) => Some(format!("may delete unread records in {}", format_duration(Duration::from_millis(ms)))),
         None => finding.is_held.then(|| "waits for this group".to_owned()),
     }

@@ -9,7 +9,6 @@ mod encoding;
 mod input;
 mod layout;
 mod preparer;
-mod retention;
 mod schema_ids;
 
 use std::ffi::OsString;
@@ -107,7 +106,7 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
 
     let schema_ids = SchemaIds::new(cx, &args.topic, args.create);
     let encoders = Box::pin(args.encoding.load(&args.topic, headers, schema_ids, cx)).await?;
-    let mut preparer = Preparer::new(cx, &args.topic, destination, &args.layout, encoders);
+    let mut preparer = Preparer::new(&args.topic, destination, &args.layout, encoders);
     if is_repeatable {
         check_all(open_input(&args, cx)?, &mut preparer, cx).await?;
     }

@@ -6,7 +6,6 @@ use super::destination::Destination;
 use super::encoding::Encoders;
 use super::input::Location;
 use super::layout::{Layout, Parsed};
-use super::retention::Retention;
 use super::schema_ids::Pass;
 use crate::context::Context;
 use crate::error::{Error, Result};
@@ -16,21 +15,13 @@ pub(super) struct Preparer<'a> {
     destination: Destination,
     layout: &'a Layout,
     encoders: Encoders<'a>,
-    retention: Retention<'a>,
     /// Whether a line has come from `ottla consume`.
     pub(super) has_consumed_input: bool,
 }
 
 impl<'a> Preparer<'a> {
-    pub(super) fn new(
-        cx: &'a Context,
-        topic: &'a str,
-        destination: Destination,
-        layout: &'a Layout,
-        encoders: Encoders<'a>,
-    ) -> Self {
-        let retention = Retention::new(cx, topic, &destination);
-        Self { topic, destination, layout, encoders, retention, has_consumed_input: false }
+    pub(super) fn new(topic: &'a str, destination: Destination, layout: &'a Layout, encoders: Encoders<'a>) -> Self {
+        Self { topic, destination, layout, encoders, has_consumed_input: false }
     }
 
     /// Registers the schema files and creates a missing topic, which [`Pass::Send`] needs. The schemas come first,
@@ -41,9 +32,7 @@ impl<'a> Preparer<'a> {
         }
 
         self.encoders.register(cx).await?;
-        self.destination.create(self.topic, cx).await?;
-        self.retention.set_created();
-        Ok(())
+        self.destination.create(self.topic, cx).await
     }
 
     fn require_partition(&mut self, partition: i32) -> Result<()> {
@@ -79,9 +68,6 @@ impl<'a> Preparer<'a> {
 
         if let Some(partition) = self.layout.partition(&parsed) {
             self.require_partition(partition)?;
-        }
-        if let Some(timestamp_ms) = self.layout.timestamp(&parsed) {
-            self.retention.check(timestamp_ms).await.map_err(refused)?;
         }
 
         match &mut parsed {

@@ -148,7 +148,7 @@ fn next_deletion(retention: &Retention) -> Option<String> {
     let from = if from_ms < now_ms() { "now".to_owned() } else { format_time(from_ms) };
 
     Some(match retention.next_deletion_by_ms {
-        _ if retention.is_held => format!("from {from}, but retention waits for groups"),
+        _ if retention.is_held => format!("from {from}, once the groups in its hold have read them"),
         Some(by_ms) if by_ms <= now_ms() => "due".to_owned(),
         Some(by_ms) if by_ms == from_ms => from,
         Some(by_ms) => format!("between {from} and {}", format_time(by_ms)),

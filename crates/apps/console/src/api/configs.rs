@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_config::Cost;
+use ottla_config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS};
 use ottla_operations::changes::ConfigEdit;
 use ottla_operations::configs::{self, ConfigChange, inherited_value, read_entries, scope};
 use ottla_operations::impact::Impact;
@@ -62,7 +63,17 @@ async fn list(user: User, resource: Resource) -> Result<List<Config>> {
 
     let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
     let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
-    let entries = entries.needs(&permission)?;
+    let mut entries = entries.needs(&permission)?;
+
+    // A broker lists these only on request, unless they are set.
+    if matches!(resource, ConfigResource::Topic(_)) {
+        let mut unset = vec![HOLD_ACTIVE_MS.to_owned(), HOLD_GROUPS.to_owned()];
+        unset.retain(|name| entries.iter().all(|entry| entry.name != *name));
+
+        let described = user.admin().describe_named_configs(vec![resource.clone()], &unset).await;
+        entries.extend(described.into_values().flatten().flatten().filter(|entry| unset.contains(&entry.name)));
+    }
+
     Ok(entries.iter().map(|entry| Config::new(entry.clone(), &resource, &entries)).collect())
 }
 

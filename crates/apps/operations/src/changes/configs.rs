@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, TopicDescription};
 use ottla_client::{Admin, Error, Result};
-use ottla_config::topic::hold::HOLD_GROUPS;
+use ottla_config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS};
+use ottla_config::topic::retention::RetentionPolicy;
+use ottla_config::topic::{RETENTION_BYTES, RETENTION_MS};
 
 use super::topics::require_same_topics;
 use crate::configs::{ConfigChange, read_entries, related_names, scope};
 use crate::hold;
-use crate::impact::CLEANUP_CONFIGS;
 use crate::plan::{Approved, ChangePlan, Facts};
 
 /// Sets and removes configs of one resource.
@@ -45,7 +46,7 @@ impl ConfigEdit {
         if let ConfigResource::Topic(name) = &resource
             && changes.iter().any(ConfigChange::is_destructive)
         {
-            names.extend(CLEANUP_CONFIGS.map(str::to_owned));
+            names.extend(RetentionPolicy::CONFIGS.map(str::to_owned));
             // A user may change the configs of a topic without DESCRIBE on it.
             topic = admin.describe_topic(name).await.ok();
         }
@@ -54,6 +55,9 @@ impl ConfigEdit {
         if let Some(ConfigChange { before, after, .. }) = changes.iter().find(|change| change.name == HOLD_GROUPS) {
             let added = hold::added_groups(before.as_deref(), after.as_deref());
             warnings = hold::warn_of_missing_groups(admin, added).await;
+        }
+        if matches!(resource, ConfigResource::Topic(_)) && sets_only_limit(&values) {
+            warnings.extend(hold::warn_of_ended_default(admin, &resource).await);
         }
 
         let settings = names.iter().map(|name| (name.clone(), setting(entries, name))).collect();
@@ -100,4 +104,13 @@ impl Approved<ConfigEdit> {
 fn setting(entries: &[ConfigEntry], name: &str) -> Option<(ConfigSource, Option<String>)> {
     let entry = entries.iter().find(|entry| entry.name == name && entry.source != ConfigSource::Default)?;
     Some((entry.source, entry.value.clone()))
+}
+
+/// Returns whether `values` set a limit of a topic's retention, and do not say whether it waits for active groups.
+fn sets_only_limit(values: &[(String, Option<String>)]) -> bool {
+    let is_limit = |(name, value): &(String, Option<String>)| {
+        let is_unlimited = value.as_deref().is_none_or(|value| value.starts_with('-'));
+        [RETENTION_MS.name, RETENTION_BYTES.name].contains(&name.as_str()) && !is_unlimited
+    };
+    values.iter().any(is_limit) && values.iter().all(|(name, _)| name != HOLD_ACTIVE_MS)
 }

@@ -2,12 +2,13 @@
 
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, Result};
-use ottla_config::{Cost, Owner, Scope, Trigger};
+use ottla_config::topic::hold::HOLD_ACTIVE_MS;
+use ottla_config::{Cost, Owner, Scope, Trigger, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::layers::{Layers, related_names, scope};
-use crate::DETAIL_TIMEOUT;
+use crate::{DETAIL_TIMEOUT, hold};
 
 /// The values in effect before and after a change. A value is absent if it is sensitive, unset or not reported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -27,6 +28,7 @@ impl ConfigChange {
     /// least those with the [`related_names`].
     ///
     /// A cluster-wide value replaces each broker's `server.properties`. The result is for the broker that loses most.
+    /// If the values end a default hold that keeps expired records, that is a further change.
     ///
     /// # Errors
     /// Fails if the brokers cannot be listed.
@@ -46,7 +48,21 @@ impl ConfigChange {
             }
         }
 
+        if changes.iter().any(Self::raises_limit)
+            && let Some(active_ms) = hold::used_default_hold(admin, resource).await?
+        {
+            let before = Some(active_ms.to_string());
+            changes.push(Self { scope: Scope::Topic, name: HOLD_ACTIVE_MS.into(), before, after: Some("0".into()) });
+        }
+
         Ok(changes)
+    }
+
+    /// Returns whether this sets a limit of retention that costs nothing by itself, but ends the default hold.
+    fn raises_limit(&self) -> bool {
+        let removes_age_limit = self.name.ends_with("retention.ms") && limit(self.after.as_deref()) == Some(u64::MAX);
+        let is_limit = self.scope.cost(&self.name) == cost::RETENTION && self.name != HOLD_ACTIVE_MS;
+        is_limit && !self.is_destructive() && !removes_age_limit
     }
 
     /// Returns what this change can cost. That depends only on the values, so that a script behaves the same whatever

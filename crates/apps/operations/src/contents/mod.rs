@@ -141,10 +141,6 @@ impl Contents {
         // A new salt would fail the logins that open clients have begun.
         let plan = Box::pin(self.compare(&mut target, &scopes, &Passwords::Keep, ExistingTopics::Fill)).await?;
         Box::pin(plan.execute(&mut target, |_| {})).await?;
-
-        for topic in self.file.topics.iter().flatten() {
-            records::check_retention(topic, &target.admin).await?;
-        }
         Ok(())
     }
 

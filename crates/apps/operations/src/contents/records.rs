@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::records::json::{self, JsonRecord};
-use ottla_client::admin::{ConfigResource, OffsetSpec, TopicDescription};
+use ottla_client::admin::{OffsetSpec, TopicDescription};
 use ottla_client::{
     Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
 };
@@ -15,7 +15,6 @@ use serde_json::value::RawValue;
 use super::error::{Error, Result};
 use super::file::Topic;
 use super::typed::RecordFields;
-use crate::cleanup_policy::max_timestamp_age;
 use crate::registry::Encoder;
 
 /// The last declared version of each subject that encodes records.
@@ -97,26 +96,6 @@ pub(super) fn check(record: &JsonRecord, configs: &[(String, String)], producer:
             return Err(Error::invalid("it is larger than max.message.bytes"));
         }
     }
-    Ok(())
-}
-
-/// Fails if retention would delete a declared record of the topic as soon as it runs.
-pub(super) async fn check_retention(topic: &Topic, admin: &Admin) -> Result<()> {
-    let timestamps = topic.records.iter().filter_map(|fields| fields.0.get("timestamp")?.get().parse::<i64>().ok());
-    let Some(oldest_ms) = timestamps.min() else { return Ok(()) };
-    for entries in admin.describe_configs([ConfigResource::Topic(topic.name.clone())]).await.into_values() {
-        let Some(retention_ms) = max_timestamp_age(&entries?).map(|age| age.as_millis()) else { continue };
-
-        let age_ms = crate::now_ms().saturating_sub(oldest_ms);
-        if u128::try_from(age_ms).is_ok_and(|age_ms| age_ms > retention_ms) {
-            return Err(Error::invalid(format!(
-                "a declared record of the topic \"{}\" is older than its retention.ms of {retention_ms}, so it could \
-                 vanish during a test; remove the record's timestamp, or declare retention.ms as -1",
-                topic.name
-            )));
-        }
-    }
-
     Ok(())
 }
 

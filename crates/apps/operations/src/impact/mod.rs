@@ -8,6 +8,7 @@ mod space;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, TopicPartition};
@@ -15,7 +16,6 @@ use ottla_config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub(crate) use self::retention::CLEANUP_CONFIGS;
 use self::retention::Sizes;
 use self::space::DeletedBytes;
 pub use self::space::FreedSpace;
@@ -23,13 +23,13 @@ use crate::backup::backup_status;
 use crate::configs::{ConfigChange, TIERING};
 use crate::diagnostics::tiered_sizes;
 use crate::groups::Offsets;
-use crate::hold::{self, Holders};
+use crate::hold::Holders;
 use crate::offsets::{self, Position, locate};
 use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
 use crate::topics::{is_tiered, partition_sizes};
 use crate::undo::Undo;
-use crate::units::format_bytes;
+use crate::units::{format_bytes, format_duration};
 use crate::{DETAIL_TIMEOUT, groups, now_ms};
 
 const UNKNOWN_SPACE: &str = "A leader does not report how much space this frees. Apache Kafka frees only whole \
@@ -42,6 +42,8 @@ pub struct Impact {
     pub summary: Vec<String>,
     /// The affected groups among those that the user may describe, active ones first.
     pub groups: Vec<AffectedGroup>,
+    /// Whether `groups` is the result of a search for all groups that lose records. Otherwise it says nothing.
+    pub has_checked_groups: bool,
     /// What could not be counted, and why.
     pub warnings: Vec<String>,
     /// The space that a trim frees, if it is known. The summary includes it.
@@ -137,6 +139,7 @@ impl Impact {
                 && !is_counted(change)
             {
                 impact.say(risk.consequence.to_owned());
+                impact.has_checked_groups &= !change.cost().risks_records();
             }
         }
 
@@ -159,9 +162,10 @@ impl Impact {
         let mut compacted = Vec::new();
         let mut at_risk = Vec::new();
         let mut held_records = 0_u64;
+        let mut ages_ms = Vec::new();
         for (policy, partitions) in &policies {
             let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
-            if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
+            if policy.retention.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
                 impact.warnings.push("retention.bytes is not counted where the size is unknown".to_owned());
             }
 
@@ -169,12 +173,15 @@ impl Impact {
                 compacted.extend(plan.iter().map(|it| it.kept_records));
             }
 
-            let holders = match hold::parse(&policy.hold) {
-                Some(hold) => Holders::read(admin, &hold, &mut impact.warnings).await,
+            let holders = match &policy.retention.hold {
+                Some(hold) => Holders::read(admin, hold, &mut impact.warnings).await,
                 None => Holders::default(),
             };
             let aged = Vec::from_iter(plan.iter().map(|trim| keeping_held(trim, &holders)));
             let bytes = DeletedBytes::read(admin, &aged).await;
+            if aged.iter().any(|trim| trim.deleted_records > 0) {
+                ages_ms.extend(policy.retention.max_age_ms);
+            }
 
             for (trim, aged) in plan.into_iter().zip(&aged) {
                 let unheld = policy.limit_size(trim, &sizes);
@@ -205,13 +212,20 @@ impl Impact {
         }
 
         if untiered.is_none() || !policies.is_empty() {
-            impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
+            let subject = if ages_ms.is_empty() { "Retention will now delete" } else { "Retention will delete" };
+            impact.summarize(subject, &expired, expired_bytes.into_iter());
+        }
+
+        // The counts go by the timestamps, which can be much earlier than the arrivals.
+        for age in ages_ms.into_iter().map(|ms| format_duration(Duration::from_millis(ms))) {
+            impact.say(format!("A segment goes {age} after its last record has arrived."));
         }
 
         if held_records > 0 {
             let records = plural(held_records, "unread record");
-            impact
-                .say(format!("The hold keeps up to {records} beyond the retention, until its groups have read them."));
+            impact.say(format!(
+                "The hold keeps up to {records} beyond the retention, until its groups have read them or a disk fills."
+            ));
         }
 
         if !compacted.is_empty() {
@@ -315,6 +329,8 @@ impl Impact {
     }
 
     async fn add_lagging_groups(&mut self, admin: &Admin, plan: &[Trim]) {
+        self.has_checked_groups = true;
+
         let partitions = Vec::from_iter(plan.iter().filter(|it| it.deleted_records > 0).map(Trim::topic_partition));
         if !partitions.is_empty() {
             self.add_groups(admin, &partitions, plan).await;
@@ -324,6 +340,8 @@ impl Impact {
 
     /// Adds the groups that have an offset or an assignment in one of `partitions`.
     async fn add_groups(&mut self, admin: &Admin, partitions: &[TopicPartition], plan: &[Trim]) {
+        self.has_checked_groups = true;
+
         let listed = match groups::list(admin).await {
             Ok(listed) => listed,
             Err(error) => return self.warnings.push(format!("cannot list the groups: {error}")),
@@ -350,7 +368,7 @@ impl Impact {
 
 /// Returns whether the records that a change deletes can be counted.
 fn is_counted(change: &ConfigChange) -> bool {
-    [cost::RETENTION, cost::CLEANUP_POLICY, cost::TIERING].contains(&change.cost())
+    [cost::RETENTION, cost::CLEANUP_POLICY, cost::HOLD, cost::TIERING].contains(&change.cost())
 }
 
 /// Ends a trim at the first record that a hold keeps.

@@ -4,18 +4,15 @@ use std::collections::BTreeMap;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
-use ottla_config::topic;
-use ottla_config::topic::hold::HOLD_GROUPS;
+use ottla_config::cost;
+use ottla_config::topic::hold::HOLD_ACTIVE_MS;
+use ottla_config::topic::retention::RetentionPolicy;
 
-use crate::configs::{ConfigChange, parse_limit};
+use crate::configs::ConfigChange;
 use crate::now_ms;
 use crate::offsets::Position;
 use crate::seek::Trim;
 use crate::text::abbreviate;
-
-/// The topic configs that decide what is deleted. The first three inherit broker configs whose names start with `log.`.
-pub(crate) const CLEANUP_CONFIGS: [&str; 4] =
-    [topic::CLEANUP_POLICY.name, topic::RETENTION_MS.name, topic::RETENTION_BYTES.name, HOLD_GROUPS];
 
 /// The size of each partition in bytes.
 pub(super) type Sizes = BTreeMap<TopicPartition, u64>;
@@ -23,37 +20,38 @@ pub(super) type Sizes = BTreeMap<TopicPartition, u64>;
 /// What a topic keeps after the change.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Policy {
-    max_age_ms: Option<u64>,
-    pub(super) max_bytes: Option<u64>,
+    pub(super) retention: RetentionPolicy,
     pub(super) starts_compacting: bool,
-    /// The list of groups for which retention waits.
-    pub(super) hold: String,
 }
 
 impl Policy {
     /// Applies the changes to a topic's configs. Returns `None` if a resulting value is unknown.
     fn after(entries: &[ConfigEntry], resource: &ConfigResource, changes: &[ConfigChange]) -> Option<Self> {
-        let entry = |name| entries.iter().find(|it| it.name == name);
-        let [policy, age, size, hold] = CLEANUP_CONFIGS.map(|name| {
-            let entry = entry(name)?;
-            change_of(entry, resource, changes).map_or(&entry.value, |change| &change.after).as_deref()
-        });
+        let entry = |name: &str| entries.iter().find(|it| it.name == name);
+        let before = RetentionPolicy::of(|name| entry(name)?.value.as_deref())?;
 
-        let policy = policy?;
-        let was_compacted = entry(CLEANUP_CONFIGS[0])?.value.as_ref()?.contains("compact");
-        let limit = |value: Option<&str>| if policy.contains("delete") { parse_limit(value?) } else { Some(None) };
-        let starts_compacting = policy.contains("compact") && !was_compacted;
-        let hold = hold.unwrap_or_default().to_owned();
-        Some(Self { max_age_ms: limit(age)?, max_bytes: limit(size)?, starts_compacting, hold })
+        let chooses_limit = changes.iter().any(|change| change.scope.cost(&change.name) == cost::RETENTION);
+        let retention = RetentionPolicy::of(|name| {
+            let entry = entry(name)?;
+            match change_of(entry, resource, changes) {
+                Some(change) => change.after.as_deref(),
+                None if name == HOLD_ACTIVE_MS && entry.source == ConfigSource::Default && chooses_limit => None,
+                None => entry.value.as_deref(),
+            }
+        })?;
+
+        Some(Self { starts_compacting: retention.compacts && !before.compacts, retention })
     }
 
     pub(super) fn first_retained(&self) -> Position {
-        self.max_age_ms.map_or(Position::Earliest, |age| Position::Time(now_ms().saturating_sub_unsigned(age).max(0)))
+        self.retention
+            .max_age_ms
+            .map_or(Position::Earliest, |age| Position::Time(now_ms().saturating_sub_unsigned(age).max(0)))
     }
 
     /// Returns by how many bytes a partition exceeds `retention.bytes`, if it does.
     pub(super) fn excess_bytes(&self, trim: &Trim, sizes: &Sizes) -> Option<u64> {
-        sizes.get(&trim.topic_partition())?.checked_sub(self.max_bytes?).filter(|excess| *excess > 0)
+        sizes.get(&trim.topic_partition())?.checked_sub(self.retention.max_bytes?).filter(|excess| *excess > 0)
     }
 
     /// Extends a trim to the whole partition if that exceeds `retention.bytes`. The sizes of the records are unknown,
@@ -64,7 +62,8 @@ impl Policy {
         }
 
         let offsets = trim.deleted_records.saturating_add(trim.kept_records);
-        let deleted_records = offsets.saturating_sub(u64::from(self.max_bytes > Some(0))).max(trim.deleted_records);
+        let deleted_records =
+            offsets.saturating_sub(u64::from(self.retention.max_bytes > Some(0))).max(trim.deleted_records);
         let new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(deleted_records);
         Trim { new_log_start_offset, deleted_records, kept_records: offsets - deleted_records, ..trim }
     }
@@ -94,7 +93,7 @@ pub(super) async fn changed_policies(
     let topics = Vec::from_iter(partitions.keys().cloned());
     let mut policies = BTreeMap::<_, Vec<_>>::new();
     let mut unknown = Vec::new();
-    for (topic, entries) in admin.describe_named_configs(topics, &CLEANUP_CONFIGS.map(str::to_owned)).await {
+    for (topic, entries) in admin.describe_named_configs(topics, &RetentionPolicy::CONFIGS.map(str::to_owned)).await {
         if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {
             continue;
         }
@@ -131,16 +130,17 @@ mod tests {
         policy: &str,
         (name, value): (&str, &str),
     ) -> Policy {
-        let entries = CLEANUP_CONFIGS.into_iter().zip([policy, "1000", "-1"]).map(|(name, value)| ConfigEntry {
-            name: name.into(),
-            value: Some(value.into()),
-            source,
-            is_read_only: false,
-            is_sensitive: false,
-            type_name: None,
-            documentation: None,
-            synonyms: Vec::new(),
-        });
+        let entries =
+            RetentionPolicy::CONFIGS.into_iter().zip([policy, "1000", "-1"]).map(|(name, value)| ConfigEntry {
+                name: name.into(),
+                value: Some(value.into()),
+                source,
+                is_read_only: false,
+                is_sensitive: false,
+                type_name: None,
+                documentation: None,
+                synonyms: Vec::new(),
+            });
         let change = ConfigChange {
             scope: crate::configs::scope(resource),
             name: name.into(),
@@ -154,9 +154,9 @@ mod tests {
     fn retention_applies_only_with_the_delete_policy() {
         let after =
             |policy, change| policy_after(&ConfigResource::Topic("t".into()), ConfigSource::Default, policy, change);
-        assert_eq!(after("delete", ("retention.ms", "7")).max_age_ms, Some(7));
-        assert_eq!(after("compact", ("retention.ms", "7")).max_age_ms, None);
-        assert_eq!(after("compact", ("cleanup.policy", "delete")).max_age_ms, Some(1000));
+        assert_eq!(after("delete", ("retention.ms", "7")).retention.max_age_ms, Some(7));
+        assert_eq!(after("compact", ("retention.ms", "7")).retention.max_age_ms, None);
+        assert_eq!(after("compact", ("cleanup.policy", "delete")).retention.max_age_ms, Some(1000));
         assert!(after("delete", ("cleanup.policy", "compact")).starts_compacting);
     }
 
@@ -164,7 +164,7 @@ mod tests {
     fn a_cluster_default_does_not_replace_an_override() {
         let after = |source| policy_after(&ConfigResource::Cluster, source, "delete", ("log.retention.ms", "7"));
         let sources = [ConfigSource::Topic, ConfigSource::Broker, ConfigSource::Cluster, ConfigSource::Default];
-        assert_eq!(sources.map(|source| after(source).max_age_ms.unwrap()), [1000, 1000, 7, 7]);
+        assert_eq!(sources.map(|source| after(source).retention.max_age_ms.unwrap()), [1000, 1000, 7, 7]);
     }
 
     #[test]
@@ -175,8 +175,8 @@ mod tests {
         let trim =
             Trim { topic, partition: 0, log_start_offset, new_log_start_offset, deleted_records: 20, kept_records: 80 };
         let first_kept = |max_bytes| {
-            let policy =
-                Policy { max_age_ms: None, max_bytes: Some(max_bytes), starts_compacting: false, hold: String::new() };
+            let retention = RetentionPolicy { max_bytes: Some(max_bytes), ..RetentionPolicy::default() };
+            let policy = Policy { retention, starts_compacting: false };
             policy.limit_size(trim.clone(), &[(trim.topic_partition(), 1000)].into()).new_log_start_offset
         };
         assert_eq!([5000, 1000, 900, 0].map(first_kept), [30, 30, 109, 110]);

@@ -88,28 +88,16 @@ fn json_copies_binary_records_between_topics() {
 }
 
 #[test]
-fn nothing_is_sent_from_a_file_with_a_record_that_would_expire_at_once() {
+fn old_timestamps_are_kept_unless_they_look_like_seconds() {
     let cluster = Cluster::start();
-    let dir = TempDir::new("produce");
     let topic = cluster.create_topic(1);
-    let file = dir.join("dump.json");
-    std::fs::write(&file, "{\"value\": \"new\"}\n{\"value\": \"old\", \"timestamp\": 1700000000000}\n").unwrap();
-    let produce = ["produce", &topic, "--json", "--file", &file];
+    let produce = |record| cluster.ottla(&["produce", &topic, "--json", record]);
 
-    let error = cluster.ottla(&produce).failure(exit::USAGE);
-    assert!(error.contains("line 2") && error.contains("retention.ms=-1"), "{error}");
-    cluster.ottla(&["produce", &topic, "--timestamp", "-30d", "old"]).failure(exit::USAGE);
-    let error = cluster.ottla(&["produce", &topic, "--json", r#"{"timestamp": 1700000000}"#]).failure(exit::USAGE);
+    let error = produce(r#"{"timestamp": 1700000000}"#).failure(exit::USAGE);
     assert!(error.contains("seconds it is 2023"), "{error}");
 
-    cluster.ottla(&[&produce[..], &["--timestamp", "now"]].concat()).success();
-    assert_eq!(records(&cluster, &topic, &["value"]), json!([["new"], ["old"]]));
-
-    for config in ["retention.ms=-1", "message.timestamp.type=LogAppendTime"] {
-        let topic = unique("topic");
-        cluster.ottla(&["topic", "create", &topic, "-p", "1", "-c", config]).success();
-        cluster.ottla(&["produce", &topic, "--json", "--file", &file]).success();
-    }
+    produce(r#"{"value": "old", "timestamp": 1700000000000}"#).success();
+    assert_eq!(records(&cluster, &topic, &["value", "timestamp"]), json!([["old", 1_700_000_000_000_i64]]));
 }
 
 #[test]
@@ -171,7 +159,7 @@ fn topic_is_created_only_for_valid_input_and_has_its_partitions() {
     let topic = unique("topic");
     let produce = |last: &str| cluster.ottla(&["produce", &topic, "--create", "--json", r#"{"value": "a"}"#, last]);
 
-    for invalid in ["{", r#"{"partition": -1}"#, r#"{"timestamp": 1700000000000}"#] {
+    for invalid in ["{", r#"{"partition": -1}"#, r#"{"timestamp": 1700000000}"#] {
         produce(invalid).failure(exit::USAGE);
     }
     cluster.ottla(&["topic", "describe", &topic]).failure(exit::NOT_FOUND);

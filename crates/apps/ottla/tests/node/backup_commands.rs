@@ -233,29 +233,30 @@ fn a_restore_stops_until_the_operator_keeps_or_drops_the_expired_records() {
     // The source has not run its retention yet.
     let site =
         Site::start(&["--set=log.initial.task.delay.ms=3600000", "--set=log.retention.check.interval.ms=3600000"]);
-    site.run("topic create orders -c retention.ms=-1");
     site.produce("orders", "--timestamp -30d a b c");
-    site.run("config unset --topic orders retention.ms --yes");
     site.produce("orders", "d");
-    site.produce("fresh", "e");
+    site.run("config set --topic orders retention.bytes=1 --yes");
+    site.produce("backfill", "--timestamp -30d e");
     site.run("backup now");
-    let listed = "orders: about 3 records, by retention.ms";
+    let listed = "records, by retention.bytes";
 
     site.restore("--dry-run", exit::SUCCESS, listed);
     let output = site.restore("", exit::FAILURE, "--keep-expired to keep them, or --drop-expired");
-    assert!(output.contains(listed) && !output.contains("fresh:"), "{output}");
+    assert!(output.contains(listed) && !output.contains("backfill:"), "{output}");
     site.restore("--keep-expired", exit::SUCCESS, listed);
     let restored = site.start_restored();
-    expect(&format!("config get retention.ms --topic orders -b {}", restored.kafka), exit::SUCCESS, "-1");
+    expect(&format!("config get retention.bytes --topic orders -b {}", restored.kafka), exit::SUCCESS, "-1");
     assert_eq!(records(&restored, "orders"), "0=a,1=b,2=c,3=d,");
 
     site.expect("restore --topic orders --as copy", exit::FAILURE, listed);
     site.expect("topic describe copy", exit::NOT_FOUND, "");
     site.expect("restore --topic orders --as copy --keep-expired", exit::SUCCESS, listed);
-    site.expect("config get retention.ms --topic copy", exit::SUCCESS, "-1");
+    site.expect("config get retention.bytes --topic copy", exit::SUCCESS, "-1");
     site.expect("restore --topic orders --as dropping --drop-expired", exit::SUCCESS, listed);
-    assert!(!site.run("config get retention.ms --topic dropping").contains("-1"));
-    assert!(!site.run("restore --topic orders --as longer -c retention.ms=90d").contains("past their retention"));
+    assert!(!site.run("config get retention.bytes --topic dropping").contains("-1"));
+    assert!(
+        !site.run("restore --topic orders --as longer -c retention.bytes=1000000").contains("past their retention")
+    );
 }
 
 #[test]

@@ -86,7 +86,6 @@ fn invalid_contents_and_settings_are_explained_and_leave_nothing_behind() {
         (r#"{"name": "t", "records": [{}, {"partition": 1}]}"#, "record 2 of the topic"),
         (r#"{"name": "t", "records": [{"valeu": 1}]}"#, "unknown field `valeu`"),
         (r#"{"name": "t", "configs": {"cleanup.policy": "compact"}, "records": [{"value": 1}]}"#, "record 1"),
-        (r#"{"name": "t", "configs": {"retention.ms": 1000}, "records": [{"timestamp": 1}]}"#, "could vanish"),
         (r#"{"name": "orders", "records": [{"value": {"total": "many"}}]}"#, "does not match the schema"),
     ] {
         let schemas = r#""schemas": [{"subject": "orders-value", "file": "order.avsc"}]"#;

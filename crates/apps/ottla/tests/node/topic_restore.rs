@@ -169,7 +169,7 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     assert!(site.expect(exit::FAILURE, "restore --topic __consumer_offsets --as copy").contains("is internal"));
     assert!(site.expect(exit::FAILURE, "restore --topic missing").contains("no deleted topic"));
     site.run("topic delete orders --yes");
-    assert!(site.run("restore --topic orders --dry-run -c retention.ms=1h").contains("--keep-expired"));
+    assert!(site.run("restore --topic orders --dry-run -c retention.bytes=1").contains("--keep-expired"));
     assert!(!site.run("restore --topic orders --dry-run").contains("Warning"));
     assert!(!site.is_unfinished());
 

@@ -4,7 +4,7 @@ use ottla_protocol::records::SubjectNameStrategy;
 
 use crate::Cost::Nothing;
 use crate::Owner::{Operation, Portable};
-use crate::Validator::{Any, Ids, OneOf};
+use crate::Validator::{Any, AtLeast, Ids, OneOf};
 use crate::inherited::{key, same};
 use crate::typed::keys;
 use crate::{broker, cost};
@@ -60,9 +60,15 @@ keys! {
         "Whether every in-sync replica flushes a record before it is acknowledged and consumers get it. With false, \
          a power loss can take recent records, and acks=1 waits only for the leader. Transactions are flushed in \
          either case.";
+    OTTLA_RETENTION_HOLD_ACTIVE_MS: Long = "ottla.retention.hold.active.ms",
+        "2592000000", AtLeast(0), (Portable, cost::RETENTION), &[],
+        "Retention waits for every group that has been active in the topic within this time, until the disk gets \
+         tight. 0 turns that off, and is the default once retention.ms or retention.bytes is set, in the topic or the \
+         broker.";
     OTTLA_RETENTION_HOLD_GROUPS: List = "ottla.retention.hold.groups",
         "", Any, (Portable, cost::HOLD), &[],
         "The consumer groups and share groups whose unread records stay beyond retention.ms and retention.bytes. * \
-         stands for every group that has an offset in the topic. While a group's position is unknown, all records \
-         stay. A broker whose disk is nearly full applies ordinary retention again.";
+         stands for every group that consumes the topic. While a group's position is unknown, all records stay. A \
+         broker whose disk is nearly full applies ordinary retention again. AlterConfigs keeps the value unless it \
+         names this config.";
 }

@@ -4,6 +4,7 @@ mod extensions;
 pub mod hold;
 mod kafka;
 pub mod restore;
+pub mod retention;
 
 pub use self::extensions::*;
 pub use self::kafka::*;

@@ -1,5 +1,5 @@
 //! Broker heartbeats: liveness, unfencing, controlled shutdown, and offline and cordoned log directories
-//! (KIP-631, KIP-858, KIP-1066). They also carry the broker's own condition (ADR 0040).
+//! (KIP-631, KIP-858, KIP-1066). They also carry the broker's own condition (ADR 0040), and its clock (ADR 0053).
 //!
 //! A remote controller gets periodic heartbeats, because it fences a broker that stays silent. A controller on the same
 //! node gets a heartbeat only when there is a change to report, so that an idle node does no work.
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 use ottla_config::balancer::MAINTENANCE_BROKERS;
 use ottla_extension::status::BrokerCondition;
-use ottla_extension::tags::{AWAITS_FOLLOWERS_TAG, STATE_BYTES_TAG};
+use ottla_extension::tags::{AWAITS_FOLLOWERS_TAG, CLOCK_TAG, STATE_BYTES_TAG};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
@@ -20,6 +20,7 @@ use super::storage::log_dirs::LogDirs;
 use crate::config::BalancerConfig;
 use crate::context::{Context, Timer};
 use crate::metadata::{ConfigResource, MetadataCause, layers};
+use crate::primitives::cluster_clock::{ClusterClock, Origin};
 use crate::primitives::time::Mono;
 use crate::replica::Replica;
 
@@ -48,6 +49,10 @@ pub(super) struct Heartbeats {
     followers_seen: OrdSet<NodeId>,
     /// Whether the last heartbeat had the [`AWAITS_FOLLOWERS_TAG`].
     awaits_followers: bool,
+    /// The time according to the last controller.
+    cluster_clock: ClusterClock,
+    /// How far the wall clock was ahead of it then, if it was wrong.
+    clock_error_ms: Option<i64>,
 }
 
 impl Default for Heartbeats {
@@ -63,6 +68,8 @@ impl Default for Heartbeats {
             maintenance: None,
             followers_seen: OrdSet::new(),
             awaits_followers: false,
+            cluster_clock: ClusterClock::Unknown,
+            clock_error_ms: None,
         }
     }
 }
@@ -82,6 +89,19 @@ impl Heartbeats {
     /// Returns whether the active controller is on this node.
     pub(super) const fn has_local_controller(&self) -> bool {
         self.has_local_controller
+    }
+
+    pub(super) const fn cluster_clock(&self) -> ClusterClock {
+        self.cluster_clock
+    }
+
+    pub(super) const fn clock_error_ms(&self) -> Option<i64> {
+        self.clock_error_ms
+    }
+
+    pub(super) const fn set_cluster_clock(&mut self, clock: ClusterClock, error_ms: Option<i64>) {
+        self.cluster_clock = clock;
+        self.clock_error_ms = error_ms;
     }
 
     pub(super) fn on_follower_fetch(&mut self, from: NodeId) {
@@ -158,6 +178,7 @@ impl Heartbeats {
         }
 
         STATE_BYTES_TAG.write(&cx.budgets.bytes_besides_metadata(), &mut request.unknown_tagged_fields);
+        CLOCK_TAG.write(&cx.own_now.wall, &mut request.unknown_tagged_fields);
 
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }
@@ -192,6 +213,13 @@ impl Heartbeats {
 
         self.backoff_until = None;
         self.last_contact = cx.now.mono;
+
+        if !self.has_local_controller {
+            // A controller that runs Apache Kafka compares no clocks.
+            let agreed = CLOCK_TAG.read(&response.unknown_tagged_fields).map(|time| Origin::of(time, cx.now.mono));
+            let clock = agreed.map_or(ClusterClock::Own, ClusterClock::agreed);
+            self.set_cluster_clock(clock, clock.error_ms(cx.own_now));
+        }
 
         if response.should_shut_down && shared.state == BrokerState::ControlledShutdown {
             return true;

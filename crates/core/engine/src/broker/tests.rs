@@ -1,5 +1,6 @@
 //! Replication tests. Node 1 runs the engine, and the test simulates the other brokers.
 
+mod arrival;
 mod coordinator_loading;
 mod damage;
 mod deposed;

@@ -62,8 +62,12 @@ fn topic_without_overrides_uses_log_defaults() {
     let none = ConfigMap::new();
     let layers = Layers { broker: &none, cluster: &none, properties: &none };
     let config = layers.topic_config(&none);
-    let expected =
-        LogConfig { retention_ms: Some(604_800_000), flush_scope: FlushScope::Everything, ..LogConfig::default() };
+    let expected = LogConfig {
+        retention_ms: Some(604_800_000),
+        age_basis: ottla_storage_api::log::AgeBasis::Arrival,
+        flush_scope: FlushScope::Everything,
+        ..LogConfig::default()
+    };
     assert_eq!(*config.log, expected);
     assert_eq!(config.min_insync_replicas, 1.into());
     assert!(!config.unclean_leader_election_enable);

@@ -8,17 +8,18 @@ use alloc::vec::Vec;
 use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_config::replication::MinInsyncReplicas;
 use ottla_config::topic::hold::Hold;
+use ottla_config::topic::retention::RetentionPolicy;
 use ottla_protocol::records::{
     Compression, MAX_DECOMPRESSED_BYTES, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType,
 };
-use ottla_storage_api::log::{CleanupPolicy, FlushScope, LogConfig, Tiering};
+use ottla_storage_api::log::{AgeBasis, CleanupPolicy, FlushScope, LogConfig, Tiering};
 
 use super::layers::{ConfigMap, Layers, Source};
 use super::memory::MemoryConfig;
 use super::reader::Reader;
 use super::remote_storage::REMOTE_STORAGE_URL;
 use super::value::FromConfig;
-use super::{Key, ThrottledReplicas, broker, topic};
+use super::{Defaults, Key, ThrottledReplicas, broker, topic};
 
 /// Kafka's default for `max.decompressed.message.bytes`.
 const UNLIMITED_DECOMPRESSION: u32 = 2_147_483_639;
@@ -34,8 +35,8 @@ pub struct TopicConfig {
     pub log: Arc<LogConfig>,
     /// Whether the topic is hidden until its restore is complete (ADR 0028).
     pub is_restoring: bool,
-    /// The groups for which retention waits (ADR 0048).
-    pub hold: Option<Arc<Hold>>,
+    /// Which records the topic keeps. `log` has the same limits.
+    pub retention: Arc<RetentionPolicy>,
     /// `min.insync.replicas`.
     pub min_insync_replicas: MinInsyncReplicas,
     /// `unclean.leader.election.enable`.
@@ -55,6 +56,21 @@ pub struct TopicConfig {
 }
 
 impl TopicConfig {
+    /// Returns the groups for which retention waits (ADR 0048).
+    #[must_use]
+    pub fn hold(&self) -> Option<&Hold> {
+        self.retention.hold.as_ref()
+    }
+
+    /// Keeps all records that no request deletes.
+    pub(crate) fn remove_limits(&mut self) {
+        self.retention = Arc::new(RetentionPolicy::clone(&self.retention).without_limits());
+
+        let log = Arc::make_mut(&mut self.log);
+        log.retention_bytes = None;
+        log.retention_ms = None;
+    }
+
     /// Returns the size up to which a produced batch may be decompressed, in bytes.
     pub(crate) fn decompression_limit(&self, memory: &MemoryConfig) -> u64 {
         let limit_bytes = match self.max_decompressed_message_bytes {
@@ -88,20 +104,19 @@ pub(super) struct TopicReader<'a> {
 
 impl TopicReader<'_> {
     fn read(&self) -> TopicConfig {
-        let policy = self.get(topic::CLEANUP_POLICY);
+        let retention = self.retention();
         let is_tiered = self.get(topic::REMOTE_STORAGE_ENABLE);
         let policy = CleanupPolicy {
-            delete: policy.iter().any(|item| item == "delete"),
+            delete: retention.deletes,
             // A tiered topic can only inherit this. Ending the tiering instead would delete its remote records.
-            compact: policy.iter().any(|item| item == "compact") && !is_tiered,
+            compact: retention.compacts && !is_tiered,
         };
 
         let max_compaction_lag_ms = self.bounded(topic::MAX_COMPACTION_LAG_MS);
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
         // (KIP-354).
         let segment_ms_max = if policy.compact { max_compaction_lag_ms.unwrap_or(i64::MAX) } else { i64::MAX };
-        let retention_ms = self.get(topic::RETENTION_MS);
-        let mut log = LogConfig {
+        let log = LogConfig {
             cleanup_policy: policy,
             compression: self.compression(),
             delete_retention_ms: self.get(topic::DELETE_RETENTION_MS),
@@ -118,8 +133,12 @@ impl TopicReader<'_> {
             min_cleanable_dirty_ratio_ppm: self.parts_per_million(topic::MIN_CLEANABLE_DIRTY_RATIO),
             min_compaction_lag_ms: self.get(topic::MIN_COMPACTION_LAG_MS),
             preallocate: self.get(topic::PREALLOCATE),
-            retention_bytes: u64::try_from(self.get(topic::RETENTION_BYTES)).ok(),
-            retention_ms: (retention_ms >= 0).then_some(retention_ms),
+            retention_bytes: retention.max_bytes,
+            retention_ms: retention.max_age_ms.map(u64::cast_signed),
+            age_basis: match self.layers.defaults() {
+                Defaults::Ottla => AgeBasis::Arrival,
+                Defaults::Kafka => AgeBasis::Timestamp,
+            },
             segment_bytes: match self.unsigned(topic::INTERNAL_SEGMENT_BYTES) {
                 0 => self.unsigned(topic::SEGMENT_BYTES),
                 internal => internal,
@@ -130,19 +149,10 @@ impl TopicReader<'_> {
             tiering: is_tiered.then(|| self.tiering()),
         };
 
-        let is_restoring = self.overrides.contains_key(topic::restore::RESTORE_ID);
-        if is_restoring {
-            // Only the restore deletes records, to set the log start offset. Tiering continues, because the topic may
-            // be larger than the disks.
-            log.cleanup_policy = CleanupPolicy { delete: true, compact: false };
-            log.retention_bytes = None;
-            log.retention_ms = None;
-        }
-
-        TopicConfig {
+        let mut config = TopicConfig {
             log: Arc::new(log),
-            is_restoring,
-            hold: Hold::of(self.get(topic::OTTLA_RETENTION_HOLD_GROUPS)).map(Arc::new),
+            is_restoring: self.overrides.contains_key(topic::restore::RESTORE_ID),
+            retention: Arc::new(retention),
             min_insync_replicas: self.layers.min_insync_replicas(self.overrides),
             unclean_leader_election_enable: self.get(topic::UNCLEAN_LEADER_ELECTION_ENABLE),
             accepts_dead_letters: self.get(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE),
@@ -165,7 +175,35 @@ impl TopicReader<'_> {
                 topic::FOLLOWER_REPLICATION_THROTTLED_REPLICAS,
                 broker::FOLLOWER_REPLICATION_THROTTLED_RATE,
             ),
+        };
+
+        if config.is_restoring {
+            // Only the restore deletes records, to set the log start offset. Tiering continues, because the topic may
+            // be larger than the disks.
+            config.remove_limits();
+            Arc::make_mut(&mut config.log).cleanup_policy = CleanupPolicy { delete: true, compact: false };
         }
+        config
+    }
+
+    fn retention(&self) -> RetentionPolicy {
+        let hold = Hold::of(self.get(topic::OTTLA_RETENTION_HOLD_GROUPS), self.hold_active_ms());
+        let cleanup_policy = self.get(topic::CLEANUP_POLICY);
+        RetentionPolicy::new(&cleanup_policy, self.get(topic::RETENTION_MS), self.get(topic::RETENTION_BYTES), hold)
+    }
+
+    /// Whoever chooses a retention gets exactly that, unless they ask for the wait too.
+    fn hold_active_ms(&self) -> u64 {
+        let has_chosen_retention = self.is_set(topic::RETENTION_MS) || self.is_set(topic::RETENTION_BYTES);
+        if has_chosen_retention && !self.is_set(topic::OTTLA_RETENTION_HOLD_ACTIVE_MS) {
+            return 0;
+        }
+        self.get(topic::OTTLA_RETENTION_HOLD_ACTIVE_MS).unsigned_abs()
+    }
+
+    fn is_set<T>(&self, key: Key<T>) -> bool {
+        let own = Some((self.overrides, Source::DynamicTopic));
+        self.layers.effective(key.definition, own).is_some_and(|(_, source)| source != Source::Default)
     }
 
     fn flush_scope(&self) -> FlushScope {
@@ -344,6 +382,11 @@ impl Layers<'_> {
     #[must_use]
     pub fn topic_config(&self, overrides: &ConfigMap) -> TopicConfig {
         TopicReader { layers: self, overrides }.read()
+    }
+
+    /// Returns the `ottla.retention.hold.active.ms` of a topic with these overrides.
+    pub(crate) fn hold_active_ms(&self, overrides: &ConfigMap) -> u64 {
+        TopicReader { layers: self, overrides }.hold_active_ms()
     }
 
     /// Returns the leader election settings of a topic with these overrides.

@@ -20,6 +20,7 @@ use crate::interface::effect::{Deferred, Effect, Effects, Response};
 use crate::interface::event::{Cause, EventKind, Events};
 use crate::interface::input::RequestId;
 use crate::metadata::Image;
+use crate::primitives::cluster_clock::ClusterClock;
 use crate::primitives::time::Now;
 
 pub(crate) use requests::{LocalMessage, Requests};
@@ -41,7 +42,12 @@ impl Tickets {
 
 /// The time, configuration, metadata and output buffers of one step.
 pub(crate) struct Context<'a> {
+    /// A wall clock that is behind the others is corrected, because whatever it dated would expire early (ADR 0053).
     pub(crate) now: Now,
+    /// What the node's own clocks show.
+    pub(crate) own_now: Now,
+    /// See [`Self::checked_now`].
+    pub(crate) cluster_clock: ClusterClock,
     pub(crate) config: &'a Arc<NodeConfig>,
     pub(crate) image: &'a Arc<Image>,
     /// Whether the controller may have given the node's partitions to other brokers without the node knowing it yet,
@@ -59,6 +65,17 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// Returns the time by which records and offsets expire, or `None` until the node has compared its clock with the
+    /// others'.
+    pub(crate) fn checked_now(&self) -> Option<Now> {
+        self.cluster_clock.checked(self.own_now)
+    }
+
+    /// Like [`Self::checked_now`], for work that cannot wait for the comparison.
+    pub(crate) fn best_now(&self) -> Now {
+        self.checked_now().unwrap_or(self.now)
+    }
+
     /// Completes a request. Does nothing if it is already complete or its client has disconnected.
     pub(crate) fn complete(&mut self, request: RequestId, mut response: Response) {
         match &mut response {

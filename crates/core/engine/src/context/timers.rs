@@ -72,9 +72,7 @@ pub(crate) enum Timer {
     Verifications,
     /// Retry, reroute or time out the persister's operations.
     ShareState,
-    /// Retry or reroute the group coordinator's queries for the lag of share groups.
-    ShareLag,
-    /// Reroute the queries of the group coordinator's periodic checks.
+    /// Retry or reroute the group coordinator's queries for backlogs.
     Backlogs,
     /// Drop the results of remote reads that no fetch has taken.
     RemoteReads,

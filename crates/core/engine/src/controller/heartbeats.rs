@@ -59,6 +59,7 @@ impl Controller {
         if !operation.is_local {
             self.sessions.touch(node, operation.now);
             self.sessions.update_metadata_offset(node, request.current_metadata_offset);
+            self.record_clock(node, request, Now { mono: operation.now, wall: operation.wall });
         }
 
         self.set_reported_condition(node, BrokerCondition::of_heartbeat(request));
@@ -109,12 +110,14 @@ impl Controller {
         }
 
         self.update_cordoned_log_dirs(node, request.cordoned_log_dirs.as_ref());
-        BrokerHeartbeatResponse {
+        let mut response = BrokerHeartbeatResponse {
             is_caught_up,
             is_fenced: matches!(next, BrokerControlState::Fenced | BrokerControlState::ShutdownNow),
             should_shut_down: next == BrokerControlState::ShutdownNow,
             ..Default::default()
-        }
+        };
+        self.add_agreed_time(&mut response, Now { mono: operation.now, wall: operation.wall });
+        response
     }
 
     fn next_state(&self, node: NodeId, request: &BrokerHeartbeatRequest, is_caught_up: bool) -> BrokerControlState {

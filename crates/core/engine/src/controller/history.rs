@@ -6,6 +6,7 @@
 
 use ottla_extension::status::BrokerCondition;
 
+use crate::primitives::cluster_clock::Origin;
 use crate::primitives::hold_down::HoldDown;
 use crate::primitives::time::Mono;
 
@@ -24,12 +25,24 @@ pub(super) struct History {
     pub(super) awaits_followers: bool,
     /// The memory in its pool besides the metadata, as of its last heartbeat.
     pub(super) state_bytes: u64,
+    /// Its wall clock, as of its last heartbeat.
+    pub(super) clock: ReportedClock,
     /// Keeps it suspect after repeated crashes.
     hold_down: HoldDown,
     /// When the first outage of the latest series began.
     series_began: Mono,
     /// When the latest outage began.
     outage_began: Mono,
+}
+
+/// What a broker has said about its wall clock.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum ReportedClock {
+    /// This controller has had no heartbeat from it yet.
+    Awaited,
+    /// Nothing, as with Apache Kafka.
+    Untold,
+    At(Origin),
 }
 
 impl History {
@@ -42,6 +55,7 @@ impl History {
             has_failed_log_dir: false,
             awaits_followers: false,
             state_bytes: 0,
+            clock: ReportedClock::Awaited,
             hold_down: HoldDown::default(),
             series_began: now,
             outage_began: now,

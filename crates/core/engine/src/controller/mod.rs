@@ -13,6 +13,7 @@ mod alter_partition;
 mod auto_replication;
 mod balancer;
 mod causes;
+mod clocks;
 mod configs;
 mod credentials;
 mod directories;
@@ -121,6 +122,7 @@ pub(crate) struct Controller {
     now: Mono,
     /// One entry per registered broker.
     histories: OrdMap<NodeId, History>,
+    clocks: clocks::Clocks,
     /// The offset of the record of the last request for maintenance, or of this controller's first record.
     confirmation_offset: Offset,
     /// Whether the current operation moves `confirmation_offset`.
@@ -153,6 +155,7 @@ impl Controller {
             sessions: Sessions::new(config.lifecycle.session_timeout_ms),
             now: Mono::default(),
             histories: OrdMap::new(),
+            clocks: clocks::Clocks::default(),
             confirmation_offset: Offset::ZERO,
             needs_confirmation: false,
             recoveries: Recoveries::new(epoch),

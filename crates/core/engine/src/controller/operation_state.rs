@@ -8,6 +8,7 @@ use alloc::format;
 use ottla_protocol::ErrorCode;
 
 use crate::api::ApiError;
+use crate::config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS};
 use crate::config::topic::restore::RESTORE_ID;
 use crate::config::{ConfigMap, Owner, Scope};
 
@@ -15,7 +16,8 @@ use crate::config::{ConfigMap, Owner, Scope};
 pub(super) fn kept_by_replacement(scope: Scope, current: &ConfigMap) -> ConfigMap {
     let mut kept = current.clone();
     kept.retain(|name, _| match scope.owner(name) {
-        Owner::Portable => false,
+        // A tool that knows only Kafka's configs must not release the records that groups have yet to read.
+        Owner::Portable => [HOLD_GROUPS, HOLD_ACTIVE_MS].contains(&name.as_str()),
         // Ottla sets these itself, as when it marks a drill.
         Owner::ThisCluster => is_extension(name),
         Owner::Operation(_) => true,

@@ -71,6 +71,7 @@ impl Controller {
         for node in self.image.brokers.keys().copied().collect::<Vec<_>>() {
             self.update_history(node);
         }
+        self.compare_clocks();
     }
 
     /// Keeps the histories up to date with an emitted record.
@@ -84,8 +85,9 @@ impl Controller {
             MetadataRecord::UnregisterBrokerRecord(record) => {
                 self.histories.remove(&NodeId::new(record.broker_id));
             }
-            _ => {}
+            _ => return,
         }
+        self.compare_clocks();
     }
 
     fn update_history(&mut self, node: NodeId) {

@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::loss::KnownLoss;
 use ottla_extension::positions::{HeldTopic, Position, Positions};
 use ottla_protocol::ids::{LogId, Offset, TopicId};
@@ -17,6 +17,7 @@ pub(crate) struct Survey<'a> {
     topics: OrdMap<TopicId, &'a HeldTopic>,
     slowest: OrdMap<LogId, Position>,
     has_share_groups: bool,
+    active_share_groups: OrdSet<(TopicId, Arc<str>)>,
 }
 
 impl<'a> Survey<'a> {
@@ -27,16 +28,22 @@ impl<'a> Survey<'a> {
         }
 
         let topics = topics.iter().map(|topic| (topic.id, topic)).collect();
-        Some(Self { image, topics, slowest: OrdMap::new(), has_share_groups: false })
+        Some(Self {
+            image,
+            topics,
+            slowest: OrdMap::new(),
+            has_share_groups: false,
+            active_share_groups: OrdSet::new(),
+        })
     }
 
     pub(crate) fn topics(&self) -> impl Iterator<Item = &'a HeldTopic> {
         self.topics.values().copied()
     }
 
-    /// Returns the topic if it is asked about, and its retention waits for `group`.
-    pub(crate) fn held_for(&self, group: &str, topic_id: TopicId) -> Option<&'a HeldTopic> {
-        self.topics.get(&topic_id).copied().filter(|topic| topic.hold.includes(group))
+    /// Returns the topic if it is asked about.
+    pub(crate) fn topic(&self, topic_id: TopicId) -> Option<&'a HeldTopic> {
+        self.topics.get(&topic_id).copied()
     }
 
     /// Adds a group's position, with the partition's latest loss at the time that it was stored.
@@ -47,14 +54,22 @@ impl<'a> Survey<'a> {
         }
     }
 
-    /// Notes that the share coordinators have further positions.
-    pub(crate) const fn add_share_group(&mut self) {
+    /// Notes that the share coordinators have the positions of `group` in `topic`.
+    pub(crate) fn add_share_group(&mut self, topic: &HeldTopic, group: &Arc<str>) {
         self.has_share_groups = true;
+        if !topic.hold.lists(group) {
+            self.active_share_groups.insert((topic.id, Arc::clone(group)));
+        }
     }
 
     /// Returns the answer of `shards`.
     pub(crate) fn finish(self, shards: Vec<LogId>) -> Positions {
-        Positions { shards, slowest: self.slowest.into_iter().collect(), has_share_groups: self.has_share_groups }
+        Positions {
+            shards,
+            slowest: self.slowest.into_iter().collect(),
+            has_share_groups: self.has_share_groups,
+            active_share_groups: self.active_share_groups.into_iter().collect(),
+        }
     }
 
     /// Returns where a group really continues. After a loss, the offsets from there on are other records (ADR 0044).

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
 use ottla_config::replication::SAFE_REPLICAS;
+use ottla_config::topic::hold::HOLD_ACTIVE_MS;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::describe_configs_response::{
@@ -118,6 +119,9 @@ fn entries(
             && let Some(interval_ms) = below.default_backup_interval_ms(view.config.remote_storage.is_enabled())
         {
             entry.replace_default(interval_ms.to_string());
+        }
+        if entry.name == HOLD_ACTIVE_MS && entry.source == Source::Default {
+            entry.replace_default(below.hold_active_ms(overrides).to_string());
         }
         if resource.kind == ResourceType::Group
             && let Some(value) = share_settings::derived_default(&entry.name, &resource.name, view.config, view.image)

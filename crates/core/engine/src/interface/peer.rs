@@ -61,12 +61,10 @@ pub enum Link {
     Verification,
     /// To a share coordinator: WriteShareGroupState and the other persister APIs.
     ShareState,
-    /// From a group coordinator to the leaders of the partitions that a share group consumes: ListOffsets.
-    ShareLag,
     /// From the leader of a partition with held retention to the group and share coordinators:
     /// ReadShareGroupStateSummary.
     Positions,
-    /// From a group coordinator to leaders and other coordinators, for its periodic checks: ListOffsets, OffsetFetch.
+    /// From a group coordinator to leaders and other coordinators, for backlogs and lag: ListOffsets, OffsetFetch.
     Backlogs,
     /// From every broker to the leaders of `__remote_log_metadata`: Fetch.
     RemoteLogReads,

@@ -30,6 +30,7 @@ pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicC
     let mut effective = layers(image, config).topic_config(overrides);
     let internal = InternalTopic::by_name(&topic.name, config);
     if let Some(internal) = internal {
+        effective.remove_limits();
         internal.restrict(Arc::make_mut(&mut effective.log), overrides);
     }
 

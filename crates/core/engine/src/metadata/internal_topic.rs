@@ -43,8 +43,6 @@ impl InternalTopic {
 
     /// Turns off whatever would remove records that the owner needs, whichever config layer has asked for it.
     pub(super) fn restrict(self, log: &mut LogConfig, overrides: &ConfigMap) {
-        log.retention_ms = None;
-        log.retention_bytes = None;
         log.cleanup_policy.compact &= self.required_configs().contains(&COMPACT);
         // Brokers load the other topics from their local logs. The registry's may have been tiered before it became
         // internal, and ending that would delete its remote records.

@@ -69,7 +69,20 @@ impl Node {
         let authorizer = self.config.security.authorizer.as_ref();
         let is_holding = authorizer.is_some_and(|authorizer| authorizer.is_holding(self.image().security.acls()));
         let hold = is_holding.then_some(NodeProblem::AccessOnHold);
-        quorum.chain(hold).chain(self.broker.problems(&self.config)).chain(losses).chain(restores).chain(budgets)
+
+        let clock_error_ms = match &self.controller {
+            Some(controller) => controller.clock_error_ms(),
+            None => self.broker.clock_error_ms(),
+        };
+        let clock = clock_error_ms.map(|ahead_ms| NodeProblem::WrongClock { ahead_ms });
+
+        quorum
+            .chain(hold)
+            .chain(clock)
+            .chain(self.broker.problems(&self.config))
+            .chain(losses)
+            .chain(restores)
+            .chain(budgets)
     }
 
     /// Returns the status of the kinds of state that the engine owns. The driver knows that of the others.

@@ -431,8 +431,16 @@ impl Node {
     fn broker<'a>(&'a mut self, io: &'a mut Io<'_>) -> (&'a mut Broker, Context<'a>) {
         let is_in_contact = self.controller.is_some()
             || (self.raft.has_leader_contact() && io.now.mono < self.broker.session_deadline(&self.config));
+
+        if let Some(controller) = &self.controller {
+            self.broker.set_cluster_clock(controller.cluster_clock(), controller.clock_error_ms());
+        }
+        let cluster_clock = self.broker.cluster_clock();
+
         let cx = Context {
-            now: io.now,
+            now: cluster_clock.for_dating(io.now),
+            own_now: io.now,
+            cluster_clock,
             config: &self.config,
             image: self.metadata.image(),
             may_be_fenced: !is_in_contact || self.broker.is_in_controlled_shutdown(),

@@ -180,10 +180,6 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_share_state_response(id, body.as_ref(), &mut cx);
             }
-            Link::ShareLag => {
-                let (broker, mut cx) = self.broker(io);
-                broker.on_share_lag_response(id, body.as_ref(), &mut cx);
-            }
             Link::Backlogs => {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_backlog_response(id, body.as_ref(), &mut cx);
@@ -216,7 +212,6 @@ impl Node {
             | Link::Markers
             | Link::Positions
             | Link::ShareState
-            | Link::ShareLag
             | Link::Backlogs
             | Link::RemoteLogReads
             | Link::RemoteLogWrites

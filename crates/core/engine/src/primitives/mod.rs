@@ -2,6 +2,7 @@
 
 pub(crate) mod api_error;
 pub mod backoff;
+pub(crate) mod cluster_clock;
 pub mod coverage;
 pub(crate) mod deadlines;
 pub(crate) mod disk_progress;

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::records::{BatchError, batches};
 use ottla_storage_api::log::{DiskJob, LogWrite, OffsetAndEpoch, PendingBatch};
 
@@ -97,6 +97,7 @@ impl Replica {
         &mut self,
         bytes: &Bytes,
         source: Source,
+        arrived_at: Option<Timestamp>,
         now: Now,
         effects: &mut Effects,
     ) -> Result<(), String> {
@@ -150,6 +151,7 @@ impl Replica {
             batches: pending,
             now: now.wall,
             source,
+            arrived_at: arrived_at.map_or(now.wall, |time| time.min(now.wall)),
         })));
         Ok(())
     }

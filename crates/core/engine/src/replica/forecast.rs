@@ -21,7 +21,7 @@ impl Replica {
         let remote = links.iter().map(|link| RemoteExtent {
             offsets: link.offsets.clone(),
             size_bytes: link.size_bytes(),
-            max_timestamp: link.segment.max_timestamp,
+            ages_from: link.segment.ages_from(self.config.log.age_basis),
         });
 
         Some(ForecastQuery {
@@ -35,13 +35,17 @@ impl Replica {
         })
     }
 
-    /// Returns whether retention waits for `group`, which has an offset in the topic.
+    /// Returns whether the topic's list makes retention wait for `group`, which has an offset in the topic.
     pub(crate) fn retention_waits_for(&self, group: &str) -> WaitsFor {
-        match self.active_hold() {
-            None if self.config.hold.as_ref().is_some_and(|hold| hold.includes(group)) => WaitsFor::Suspended,
-            None => WaitsFor::NoGroup,
-            Some(hold) if hold.includes(group) => WaitsFor::ThisGroup,
-            Some(_) => WaitsFor::OtherGroups,
+        let active = self.active_hold().filter(|hold| hold.has_list());
+        if active.as_ref().is_some_and(|hold| hold.lists(group)) {
+            WaitsFor::ThisGroup
+        } else if self.config.hold().is_some_and(|hold| hold.lists(group)) {
+            WaitsFor::Suspended
+        } else if active.is_some() {
+            WaitsFor::OtherGroups
+        } else {
+            WaitsFor::NoGroup
         }
     }
 }

@@ -1,6 +1,8 @@
 //! What held retention allows one replica to delete (ADR 0048).
 
-use ottla_config::topic::hold::Hold;
+use alloc::borrow::Cow;
+
+use ottla_config::topic::hold::{Hold, Room};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 
 use super::Replica;
@@ -10,12 +12,16 @@ use crate::primitives::time::Mono;
 /// retention of local and of remote segments, which follow one another.
 const RELEASE_MS: i64 = 10_000;
 
-/// It applies to the current value of `ottla.retention.hold.groups`.
+/// For how long a leader keeps all held records while it hands over. After that, it frees its full disk after all.
+const HANDOVER_MS: i64 = 30_000;
+
 #[derive(Debug, Default)]
 pub(super) struct HoldState {
-    /// Whether ordinary retention applies, because the disk is nearly full.
-    is_suspended: bool,
+    /// How much of the hold applies on this replica's disk.
+    room: Room,
     release: Option<Release>,
+    /// Until when a leader that has begun to hand over deletes nothing.
+    hands_over_until: Mono,
 }
 
 /// The permission to delete the records that all groups have read.
@@ -28,21 +34,34 @@ struct Release {
 
 impl Replica {
     /// Returns the groups for which retention waits now.
-    pub(crate) fn active_hold(&self) -> Option<&Hold> {
-        if self.hold.is_suspended { None } else { self.config.hold.as_deref() }
+    pub(crate) fn active_hold(&self) -> Option<Cow<'_, Hold>> {
+        self.config.hold()?.within(self.hold.room)
     }
 
-    /// Returns whether it has a hold that a nearly full disk suspends. That of dead letters never gives up a job.
-    pub(crate) fn has_suspendable_hold(&self) -> bool {
-        self.config.hold.as_ref().is_some_and(|hold| !hold.is_for_redrives())
+    /// Returns whether a nearly full disk has ended the wait for a group in the topic's list.
+    pub(crate) fn is_hold_suspended(&self) -> bool {
+        self.hold.room == Room::NearlyFull && self.config.hold().is_some_and(Hold::has_yielding_item)
     }
 
-    pub(crate) const fn is_hold_suspended(&self) -> bool {
-        self.hold.is_suspended
+    pub(crate) const fn room(&self) -> Room {
+        self.hold.room
     }
 
-    pub(crate) const fn set_hold_suspended(&mut self, is_suspended: bool) {
-        self.hold.is_suspended = is_suspended;
+    pub(crate) fn set_room(&mut self, room: Room) {
+        // With more room, retention may wait for groups that the release has left out.
+        if room < self.hold.room {
+            self.revoke_release();
+        }
+        self.hold.room = room;
+    }
+
+    /// Leaves the held records to the next leader, whose disk may have room for them.
+    pub(crate) const fn keep_records_for_successor(&mut self, now: Mono) {
+        self.hold.hands_over_until = now.plus_ms(HANDOVER_MS);
+    }
+
+    pub(super) const fn revoke_release(&mut self) {
+        self.hold.release = None;
     }
 
     /// Lets retention delete the records below an offset, for a short time.
@@ -52,6 +71,10 @@ impl Replica {
 
     /// Returns the offset from which a leader's retention has to keep all records, or `None` if it waits for nobody.
     pub(crate) fn held_from(&self, now: Mono) -> Option<Offset> {
+        self.config.hold()?;
+        if now < self.hold.hands_over_until {
+            return Some(Offset::ZERO);
+        }
         self.active_hold()?;
 
         let release = self.hold.release.filter(|release| release.epoch == self.leader_epoch() && now <= release.until);

@@ -17,6 +17,11 @@ impl Replica {
         self.bounds.start()
     }
 
+    /// Returns the offset below which every replica has to erase deleted records (ADR 0049).
+    pub(crate) const fn erased_below(&self) -> Offset {
+        self.bounds.erased_below()
+    }
+
     /// Returns the first offset on this broker's disk.
     pub(crate) const fn local_log_start_offset(&self) -> Offset {
         self.bounds.local_start()
@@ -56,10 +61,16 @@ impl Replica {
         self.save_log_start(effects);
     }
 
+    /// Proposes the leader's log start offset. Its retention has deleted the records from `erased_below` on.
+    pub(crate) fn follow_log_start(&mut self, start: Offset, erased_below: Offset, effects: &mut Effects) {
+        self.bounds.propose(Proposer::Leader, erased_below.min(start), self.conditions());
+        self.propose_log_start(Proposer::LeaderRetention, start, effects);
+    }
+
     /// Has the storage apply the accepted proposals, as far as that is possible now.
     pub(crate) fn save_log_start(&mut self, effects: &mut Effects) {
         if let Some(to) = self.bounds.begin_save(self.conditions()) {
-            effects.push(Effect::Disk(DiskJob::AdvanceLogStart(self.log, to)));
+            effects.push(Effect::Disk(DiskJob::AdvanceLogStart(self.log, to, self.bounds.pending_cause())));
         }
     }
 
@@ -92,11 +103,14 @@ impl Replica {
 
     /// Returns what the next retention job may delete. `by` says whose limits a follower without a hold applies.
     pub(crate) fn retention_limits(&self, by: RetentionBy, now: Mono) -> RetentionLimits {
-        let by = if self.is_leader() || self.is_hold_suspended() {
+        let by = if self.is_leader() {
             RetentionBy::Replica
         } else if self.active_hold().is_some() {
             // Only the leader knows the groups' positions.
             RetentionBy::Leader
+        } else if self.config.hold().is_some() {
+            // The leader may have room for the records that this disk has not.
+            RetentionBy::Replica
         } else {
             by
         };

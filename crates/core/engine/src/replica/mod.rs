@@ -221,8 +221,8 @@ impl Replica {
             return None;
         }
 
-        if self.config.hold != config.hold {
-            self.hold = HoldState::default();
+        if self.config.hold() != config.hold() {
+            self.revoke_release();
         }
         self.config = config;
         Some(self.config.log.clone())

@@ -104,7 +104,7 @@ impl Harness {
             is_restoring: false,
             min_insync_replicas: min_insync_replicas.into(),
             unclean_leader_election_enable: false,
-            hold: None,
+            retention: Arc::default(),
             accepts_dead_letters: false,
             max_decompressed_message_bytes: 1 << 30,
             key_schema: None,

@@ -18,6 +18,8 @@ pub(crate) struct HeldRecords {
     pub(crate) group: Option<Arc<str>>,
     /// The size of the expired records on the broker of `stage`, or else on the one that has the most.
     pub(crate) held_bytes: u64,
+    /// Whether retention waits only because the group has recently been active.
+    pub(crate) is_unlisted: bool,
     pub(crate) stage: HoldStage,
 }
 
@@ -38,10 +40,10 @@ pub(crate) enum HoldStage {
 impl Finding for HeldRecords {
     const TITLE: &str = "Retention waits for a group";
     const SEVERITY: Severity = Severity::Warning;
-    const DOCS: &str = "A topic with `ottla.retention.hold.groups` keeps expired records, because a group has not read \
-        them or its position is unknown. That is a notice. It becomes a warning once such records take a quarter of \
-        the space that they can have on some broker, or little of it is left. When that broker's disk is nearly full, \
-        ordinary retention deletes them there. See [Held retention](../reference/retention.md).";
+    const DOCS: &str = "A topic keeps expired records, because a group has not read them or its position is unknown. \
+        That is a notice. It becomes a warning once such records take a quarter of the space that they can have on \
+        some broker, or little of it is left. When that space is used up, ordinary retention deletes them there. See \
+        [Retention](../reference/retention.md).";
 
     fn subjects(&self) -> Vec<Subject> {
         let mut subjects = vec![Subject::Topic { topic: Arc::clone(&self.topic) }];
@@ -90,10 +92,17 @@ impl Finding for HeldRecords {
             (_, None) => Remedy::run("Let the topic's groups catch up. This lists them:", Command::new("group lag")),
         };
 
-        let remedy = remedy.then(format!(
-            "If nobody needs these records, remove the group from {HOLD_GROUPS} of the topic. If that has *, delete \
-             the group."
-        ));
+        let remedy = match (self.is_unlisted, &self.group) {
+            (true, Some(group)) => remedy.then_run(
+                "If nobody needs these records, make the topic stop waiting for the group:",
+                Command::new("group delete-offsets").arg(group).option("--topic", &self.topic),
+            ),
+            (true, None) => remedy.then("If nobody needs these records, set the topic's retention.ms."),
+            (false, _) => remedy.then(format!(
+                "If nobody needs these records, remove the group from {HOLD_GROUPS} of the topic. If that has *, \
+                 delete the group."
+            )),
+        };
         match self.stage {
             HoldStage::Ending { node, .. } => {
                 remedy.then(format!("If the group needs more time, {}.", make_room(node)))

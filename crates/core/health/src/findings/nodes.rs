@@ -1,6 +1,9 @@
 //! Brokers that are missing, or that disagree.
 
+use std::time::Duration;
+
 use ottla_protocol::ids::NodeId;
+use ottla_text::format_duration;
 use ottla_text::shell::Command;
 
 use crate::component::Component;
@@ -175,6 +178,34 @@ impl Finding for UnknownProblems {
 
     fn explained_by(&self) -> Vec<Component> {
         vec![Component::Node(self.node)]
+    }
+}
+
+pub(crate) struct WrongClocks {
+    pub(crate) node: NodeId,
+    /// Negative if the clock is behind.
+    pub(crate) ahead_ms: i64,
+}
+
+impl Finding for WrongClocks {
+    const TITLE: &str = "A clock is wrong";
+    const SEVERITY: Severity = Severity::Warning;
+    const DOCS: &str = "A node's clock is more than a minute off the time on which most nodes agree. Of two nodes, the \
+        one with the later clock is reported. Records and offsets expire by the agreed time, unless the node \
+        restarts while all others are down. A clock that is ahead still dates records and commits, so they stay longer.";
+
+    fn subjects(&self) -> Vec<Subject> {
+        vec![Subject::Node { node: self.node }]
+    }
+
+    fn sentence(&self) -> String {
+        let difference = format_duration(Duration::from_secs(self.ahead_ms.unsigned_abs() / 1000));
+        let direction = if self.ahead_ms > 0 { "ahead of" } else { "behind" };
+        format!("The clock of node {} is {difference} {direction} the cluster's.", self.node)
+    }
+
+    fn remedy(&self) -> Remedy {
+        Remedy::advise("Synchronize the clocks of all nodes, for example with NTP.")
     }
 }
 

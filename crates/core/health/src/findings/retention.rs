@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
 use ottla_config::topic::hold::{HOLD_GROUPS, Hold};
+use ottla_extension::forecast::WaitsFor;
 use ottla_text::shell::Command;
 use ottla_text::{abbreviate, format_bytes, format_count, format_duration, plural};
 
@@ -61,8 +62,8 @@ pub(crate) struct ExpiringRecords {
     /// How many of those the first deletion takes.
     pub(crate) first_records: u64,
     pub(crate) deadline: Deadline,
-    /// Whether the topic's hold includes the group, but a nearly full disk has suspended it.
-    pub(crate) is_hold_suspended: bool,
+    /// For which groups the topic's list makes retention wait.
+    pub(crate) waits_for: WaitsFor,
     pub(crate) severity: Severity,
 }
 
@@ -87,8 +88,13 @@ impl Finding for ExpiringRecords {
             first if first == self.unread_records => "them".to_owned(),
             first => format!("the first {}", format_count(first)),
         };
+        let delay = match self.waits_for {
+            WaitsFor::OtherGroups => " Only the other groups in the topic's hold can delay that.",
+            WaitsFor::NoGroup | WaitsFor::ThisGroup | WaitsFor::Suspended => "",
+        };
+
         format!(
-            "Group {} has not read {} of {}. Retention deletes {deleted} {}.",
+            "Group {} has not read {} of {}. Retention deletes {deleted} {}.{delay}",
             self.group,
             plural(self.unread_records, "record"),
             abbreviate(&self.partitions),
@@ -101,7 +107,7 @@ impl Finding for ExpiringRecords {
             .option("--topic", &self.partitions[0].topic)
             .flag("--append")
             .arg(format!("{HOLD_GROUPS}={}", Hold::item_for(&self.group)));
-        let remedy = if self.is_hold_suspended {
+        let remedy = if self.waits_for == WaitsFor::Suspended {
             Remedy::advise("Make room on the nearly full disk, so that retention waits for the group again.")
         } else {
             Remedy::run("Have retention wait for the group, as long as the disks have room:", hold)

@@ -3,7 +3,6 @@
 use ottla_config::topic;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_text::plural;
 use ottla_text::shell::Command;
 
 use super::clients::{Clients, name_or_hidden};
@@ -12,8 +11,6 @@ use crate::finding::Finding;
 use crate::remedy::Remedy;
 use crate::severity::Severity;
 use crate::subject::Subject;
-
-const DAY_MS: i64 = 86_400_000;
 
 pub(crate) struct RejectedRecords {
     pub(crate) clients: Clients,
@@ -155,50 +152,5 @@ impl Finding for FencedProducers {
 
     fn disrupts(&self) -> Vec<Component> {
         self.clients.blocked_groups()
-    }
-}
-
-pub(crate) struct ExpiredTimestamps {
-    pub(crate) clients: Clients,
-    pub(crate) topic: String,
-    pub(crate) timestamp_ms: i64,
-    pub(crate) written_ms: i64,
-}
-
-impl Finding for ExpiredTimestamps {
-    const TITLE: &str = "Records expire at once";
-    const SEVERITY: Severity = Severity::Failing;
-    const DOCS: &str = "A producer's timestamps are older than the topic's `retention.ms`. The broker acknowledges \
-        the records, but retention goes by the newest timestamp in a segment, so it can delete them at its next \
-        check. The usual causes are timestamps in seconds, and the replay of old records. The remedies protect only \
-        new records.";
-    const LESSON: Option<&str> = Some("learn/retention#retention-deletes-old-segments");
-
-    fn subjects(&self) -> Vec<Subject> {
-        self.clients.subjects()
-    }
-
-    fn sentence(&self) -> String {
-        let age_days = self.written_ms.saturating_sub(self.timestamp_ms) / DAY_MS;
-        let is_in_seconds = self.timestamp_ms.saturating_mul(1000).abs_diff(self.written_ms) < DAY_MS.unsigned_abs();
-        let detail = if is_in_seconds {
-            ", apparently in seconds".to_owned()
-        } else if age_days > 0 {
-            format!(", which is {} old", plural(age_days, "day"))
-        } else {
-            String::new()
-        };
-
-        format!(
-            "Retention can delete the records of {} in topic {} at once, because of timestamps such as {}{detail}.",
-            self.clients, self.topic, self.timestamp_ms
-        )
-    }
-
-    fn remedy(&self) -> Remedy {
-        let use_broker_time =
-            Command::new("config set").option("--topic", &self.topic).arg("message.timestamp.type=LogAppendTime");
-        Remedy::advise("Send timestamps in milliseconds since 1970. If they are right, raise the topic's retention.ms.")
-            .then_run("Or let the broker replace them:", use_broker_time)
     }
 }

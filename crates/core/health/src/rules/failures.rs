@@ -19,7 +19,7 @@ use crate::findings::clients::Clients;
 use crate::findings::requests::{
     DuplicateInstanceIds, IncompatibleAssignors, MissingTopics, OutOfRange, RejectedRequests, RemovedFromGroup,
 };
-use crate::findings::writes::{BlockedWrites, ExpiredTimestamps, FencedProducers, RejectedRecords};
+use crate::findings::writes::{BlockedWrites, FencedProducers, RejectedRecords};
 use crate::own::SAMPLE_PREFIX;
 use crate::problem::Problem;
 
@@ -92,8 +92,6 @@ pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
         }
     }
     problems.extend(by_cause.into_iter().map(|((_, cause), affected)| to_problem(cause, affected)));
-
-    check_timestamps(clients, problems);
 }
 
 /// The console looks up whatever its pages show. It displays its errors itself, and those of its sample traffic.
@@ -290,28 +288,6 @@ fn with_age(mut problem: Problem, age_ms: i64) -> Problem {
         problem.last_seen_ms_ago = Some(age_ms.unsigned_abs());
     }
     problem
-}
-
-fn check_timestamps(clients: &[Client], problems: &mut Vec<Problem>) {
-    let mut by_topic = BTreeMap::new();
-    for client in clients {
-        for writes in client.produces.iter().filter(|writes| writes.is_past_retention) {
-            let Some(timestamp_ms) = writes.oldest_timestamp_ms else { continue };
-            if client.reported_at_ms.saturating_sub(writes.last_used_ms) >= FAILURE_WINDOW_MS {
-                continue;
-            }
-
-            let finding = by_topic.entry((&client.user, &writes.topic)).or_insert_with(|| ExpiredTimestamps {
-                clients: Clients::only(client),
-                topic: writes.topic.clone(),
-                timestamp_ms,
-                written_ms: writes.last_used_ms,
-            });
-            finding.clients.ids.insert(client.client_id.clone());
-        }
-    }
-
-    problems.extend(by_topic.into_values().map(Problem::new));
 }
 
 pub(super) fn check_logins(logins: &[FailedLogin], problems: &mut Vec<Problem>) {

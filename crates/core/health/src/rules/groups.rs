@@ -45,7 +45,7 @@ pub fn of_group(lag: &GroupLag) -> Vec<Problem> {
     // Consumers that assign themselves partitions commit without being members.
     let is_committing = lag.partitions.iter().any(|partition| partition.advance.is_some());
     let is_restarting = lag.partitions.iter().any(|partition| partition.verdict == Verdict::StuckAtOffset);
-    for partition in &lag.partitions {
+    for partition in lag.partitions.iter().filter(|partition| !partition.is_abandoned()) {
         match condition(partition) {
             Some(Condition::Stopped) if is_committing || is_expiring || is_restarting => {}
             // No operator starts these. The backlog of a redrive is reported as dead letters.

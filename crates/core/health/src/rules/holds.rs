@@ -26,7 +26,8 @@ pub(super) fn check(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
         let &(worst, stage) = reports.first()?;
 
         let group = reports.iter().find_map(|(hold, _)| hold.group.clone());
-        Some(Problem::new(HeldRecords { topic: worst.name.topic.clone(), group, held_bytes: worst.held_bytes, stage }))
+        let HoldProblem { held_bytes, is_unlisted, .. } = *worst;
+        Some(Problem::new(HeldRecords { topic: worst.name.topic.clone(), group, held_bytes, is_unlisted, stage }))
     })
 }
 
@@ -37,7 +38,7 @@ fn stage_of(node: NodeId, hold: &HoldProblem) -> Option<HoldStage> {
         return Some(HoldStage::Suspended { node });
     }
 
-    match hold.log_dir.as_ref().and_then(scarce_capacity_bytes) {
+    match hold.log_dir.as_ref().and_then(|log_dir| scarce_capacity_bytes(log_dir, hold.is_unlisted)) {
         Some(capacity_bytes) => Some(HoldStage::Ending { node, capacity_bytes }),
         None => hold.is_leader.then_some(HoldStage::Keeping),
     }
@@ -47,9 +48,9 @@ fn stage_of(node: NodeId, hold: &HoldProblem) -> Option<HoldStage> {
 ///
 /// The first rule leaves three times as long as the records have been held, whatever the rate and the size of the disk.
 /// The second one covers a disk that something else fills.
-fn scarce_capacity_bytes(log_dir: &HoldingDir) -> Option<u64> {
+fn scarce_capacity_bytes(log_dir: &HoldingDir, is_unlisted: bool) -> Option<u64> {
     let disk = Disk { total_bytes: log_dir.total_bytes, usable_bytes: log_dir.usable_bytes, ..Disk::default() };
-    let capacity_bytes = disk.capacity_bytes();
+    let capacity_bytes = if is_unlisted { disk.bytes_until_tight() } else { disk.capacity_bytes() };
 
     let has_taken_a_quarter = log_dir.held_bytes >= capacity_bytes / 3;
     (has_taken_a_quarter || disk.is_getting_full()).then_some(capacity_bytes)

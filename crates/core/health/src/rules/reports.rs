@@ -21,7 +21,7 @@ use crate::findings::limits::{ConnectionLimits, ExpiringCertificates, MemoryBudg
 use crate::findings::losses::LostRecords;
 use crate::findings::mirrors::{FailingMirrors, Mirror, RunningMirrors, StoppedMirrors};
 use crate::findings::names::Replica;
-use crate::findings::nodes::UnknownProblems;
+use crate::findings::nodes::{UnknownProblems, WrongClocks};
 use crate::findings::quorum::{DamagedMetadata, RecoveringVoters};
 use crate::findings::replicas::{
     DamagedRecords, FailedCoordinators, OfflineReplicas, UncleanableLogs, UnrepairableRecords, WithdrawnReplicas,
@@ -106,6 +106,7 @@ impl<'a> Reports<'a> {
             NodeProblem::StrayLogs { log_dir, count, size_bytes } => {
                 Problem::new(StrayLogs { node, path: log_dir.to_string(), count, size_bytes })
             }
+            NodeProblem::WrongClock { ahead_ms } => Problem::new(WrongClocks { node, ahead_ms }),
             NodeProblem::MemoryBudget(budget) => Problem::new(MemoryBudgets { node, budget }),
             NodeProblem::ConnectionsNearLimit { open, max } => Problem::new(ConnectionLimits { node, open, max }),
             NodeProblem::CertificateExpiring { listener, has_expired, .. } => {

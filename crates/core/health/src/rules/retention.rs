@@ -89,6 +89,9 @@ fn check_deleted(lag: &GroupLag) -> Option<Problem> {
 }
 
 fn has_lost_records(group: &Group, lag: &PartitionLag) -> bool {
+    if lag.is_abandoned() {
+        return false;
+    }
     if lag.verdict != Verdict::NoMembers {
         return lag.verdict == Verdict::RecordsDeleted;
     }
@@ -109,7 +112,7 @@ fn has_lost_records(group: &Group, lag: &PartitionLag) -> bool {
 
 /// Returns the deletion of a group's next record, if that is near.
 fn threat(lag: &PartitionLag) -> Option<Threat<'_>> {
-    if lag.is_held() {
+    if lag.is_held() || lag.is_abandoned() {
         return None;
     }
 
@@ -185,7 +188,7 @@ fn expiring_records(group: &Group, is_committing: bool, mut threats: Vec<Threat<
         unread_records: threats.iter().map(|threat| unread_records(threat.lag)).fold(0, u64::saturating_add),
         first_records: first.records,
         deadline: first.deadline,
-        is_hold_suspended: first.lag.forecast.as_ref().is_some_and(|it| it.waits_for == WaitsFor::Suspended),
+        waits_for: first.lag.forecast.as_ref().map_or(WaitsFor::NoGroup, |forecast| forecast.waits_for),
         severity: if is_running { first.severity } else { unless_throwaway(group, first.severity) },
     }))
 }

@@ -111,10 +111,28 @@ fn a_running_group_is_reported_unless_it_clearly_gets_there_first() {
 }
 
 #[test]
+fn a_stopped_group_is_warned_before_the_default_hold_ends_and_then_raises_no_alert() {
+    let overdue = Forecast { max_idle_ms: Some(30 * DAY_MS.unsigned_abs()), ..by_time(0, 7 * DAY_MS) };
+    let kinds_after = |days: u64| {
+        let idle_ms = days * DAY_MS.unsigned_abs();
+        let mut lag = stopped("billing", overdue.for_idle_group(idle_ms));
+        lag.partitions[0].idle_ms = idle_ms;
+        Vec::from_iter(of_group(&lag).iter().map(|problem| problem.kind))
+    };
+
+    assert_eq!([kinds_after(8), kinds_after(20)], [[Kind::StoppedGroups]; 2]);
+    assert_eq!(kinds_after(27), [Kind::ExpiringRecords]);
+    assert_eq!(kinds_after(30), []);
+}
+
+#[test]
 fn a_held_group_is_not_reported_and_a_throwaway_group_is_only_a_notice() {
     let due = by_time(0, DAY_MS);
     assert_eq!(severity(&stopped("billing", Forecast { waits_for: WaitsFor::ThisGroup, ..due })), None);
-    assert_eq!(severity(&stopped("billing", Forecast { waits_for: WaitsFor::OtherGroups, ..due })), Some(Degraded));
+
+    let unlisted = stopped("billing", Forecast { waits_for: WaitsFor::OtherGroups, ..due });
+    assert_eq!(severity(&unlisted), Some(Degraded));
+    assert!(of_retention(&unlisted, Unobserved::KeepsUp)[0].sentence.contains("other groups"));
 
     for id in ["console-consumer-4711", "anonymous.0b7e1c5e-3a4f-4c1d-9f0a-5d2e8b6c7a91"] {
         assert_eq!(severity(&stopped(id, due)), Some(Notice), "{id}");

@@ -7,10 +7,11 @@ use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
 use ottla_extension::rebalance::Restarts;
-use ottla_extension::tags::{BRIEF_RESPONSE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
+use ottla_extension::tags::{BRIEF_RESPONSE_TAG, IDLE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{DescribeGroupsRequest, ListGroupsRequest, OffsetFetchResponse, ResponseBody};
+use ottla_protocol::wire::UnknownTags;
 
 use crate::group::Offsets;
 use crate::query::{OMITTED, Query, Reply};
@@ -128,13 +129,18 @@ impl GroupQuery {
 
             let mut uncommitted = requests::uncommitted_topics(&response);
             let mut restarts_by_group = read_restarts(&response);
+            let mut idle_by_group = BTreeMap::new();
+            for group in &response.groups {
+                let topics = group.topics.iter().map(|topic| (topic.name.as_str(), &topic.unknown_tagged_fields));
+                idle_by_group.insert(group.group_id.clone(), read_idle_times(topics));
+            }
+
             for (id, result) in requests::committed_offsets(response, &first_id) {
                 let uncommitted_topics = uncommitted.remove(&id).unwrap_or_default();
                 let restarts = restarts_by_group.remove(&id);
-                offsets.insert(
-                    id,
-                    result.map(|committed| Offsets { committed, uncommitted_topics, restarts, ..Offsets::default() }),
-                );
+                let idle_ms = idle_by_group.remove(&id).unwrap_or_default();
+                let activity = Offsets { uncommitted_topics, restarts, idle_ms, ..Offsets::default() };
+                offsets.insert(id, result.map(|committed| Offsets { committed, ..activity }));
             }
         }
 
@@ -152,8 +158,15 @@ impl GroupQuery {
         let mut offsets = Results::new();
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         if let Ok(ResponseBody::DescribeShareGroupOffsets(response)) = reply {
+            let mut idle_by_group = BTreeMap::new();
+            for group in &response.groups {
+                let topics = group.topics.iter().map(|topic| (topic.topic_name.as_str(), &topic.unknown_tagged_fields));
+                idle_by_group.insert(group.group_id.clone(), read_idle_times(topics));
+            }
+
             for (id, result) in requests::share_offsets(response) {
-                offsets.insert(id, result.map(|share| Offsets { share, ..Offsets::default() }));
+                let idle_ms = idle_by_group.remove(&id).unwrap_or_default();
+                offsets.insert(id, result.map(|share| Offsets { share, idle_ms, ..Offsets::default() }));
             }
         }
 
@@ -207,6 +220,11 @@ impl Query for GroupQuery {
 
 fn describe(index: usize, ids: &[String]) -> impl Iterator<Item = Task> {
     ids.chunks(GROUPS_PER_REQUEST).map(move |ids| Task::Describe(index, ids.to_vec()))
+}
+
+/// Returns the idle times in the entries of one group's topics.
+fn read_idle_times<'a>(topics: impl Iterator<Item = (&'a str, &'a UnknownTags)>) -> BTreeMap<Arc<str>, u64> {
+    topics.filter_map(|(name, fields)| Some((name.into(), IDLE_TAG.read(fields)?))).collect()
 }
 
 /// Returns the restarts of each group by topic. The result has no groups if the coordinator cannot report restarts.

@@ -33,7 +33,7 @@ pub(crate) struct RetentionQuery {
     pending: BTreeMap<(TopicPartition, Slot), Unread>,
     /// The positions of the request in flight, in their order.
     requested: BTreeMap<TopicPartition, Vec<(Slot, Unread)>>,
-    results: Vec<(Slot, Arc<Forecast>)>,
+    results: Vec<(Slot, Forecast)>,
 }
 
 pub(crate) fn queries(groups: &[GroupLag]) -> Queries<RetentionQuery> {
@@ -54,7 +54,8 @@ pub(crate) fn queries(groups: &[GroupLag]) -> Queries<RetentionQuery> {
 /// Sets the forecasts. `groups` must be those for which the queries were built.
 pub(crate) fn apply(queries: Queries<RetentionQuery>, groups: &mut [GroupLag]) {
     for ((group, partition), forecast) in queries.into_values().flat_map(|query| query.results) {
-        groups[group].partitions[partition].forecast = Some(forecast);
+        let lag = &mut groups[group].partitions[partition];
+        lag.forecast = Some(Arc::new(forecast.for_idle_group(lag.idle_ms)));
     }
 }
 
@@ -106,7 +107,7 @@ impl Query for RetentionQuery {
 
         for (partition, forecasts) in requests::forecasts(response) {
             let slots = requested.remove(&partition).unwrap_or_default().into_iter().map(|(slot, _)| slot);
-            self.results.extend(slots.zip(forecasts.unwrap_or_default().into_iter().map(Arc::new)));
+            self.results.extend(slots.zip(forecasts.unwrap_or_default()));
         }
     }
 }

@@ -90,8 +90,10 @@ struct Cursor {
     mark: Option<(Timestamp, Offset)>,
     /// Since when fetches have returned nothing below this high watermark.
     empty_since: Option<(Duration, Offset)>,
-    /// The copy's log start offset is at least this.
+    /// The destination has accepted a trim to this offset.
     trimmed_to: Offset,
+    /// Whether the hold of a readable copy has kept records below that, so that the trim has to be repeated.
+    is_trim_held: bool,
     /// The last round that has fetched records, so that the other partitions go first.
     served_in: u64,
     /// The last round that has sent a chunk, for the same reason.

@@ -56,7 +56,7 @@ impl Copier<'_> {
         for (partition, cursor) in &self.cursors {
             if self.is_active(partition)
                 && let Some(state) = self.state.partition(partition)
-                && cursor.trimmed_to < state.source_start
+                && (cursor.trimmed_to < state.source_start || cursor.is_trim_held)
                 && state.source_start <= state.end
             {
                 starts.insert(partition.clone(), state.source_start);
@@ -64,8 +64,10 @@ impl Copier<'_> {
         }
 
         for (partition, result) in self.writer.client().trim(&self.copies, starts.clone()).await {
-            if self.note(Task::Trim(partition.clone()), result).is_some() {
-                self.cursor_mut(&partition).trimmed_to = starts[&partition];
+            if let Some(start) = self.note(Task::Trim(partition.clone()), result) {
+                let cursor = self.cursor_mut(&partition);
+                cursor.trimmed_to = starts[&partition];
+                cursor.is_trim_held = start < cursor.trimmed_to;
             }
         }
     }

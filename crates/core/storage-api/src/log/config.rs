@@ -2,6 +2,8 @@
 
 use ottla_protocol::records::{TargetCompression, TimestampType};
 
+use super::retention::AgeBasis;
+
 /// `cleanup.policy`. If both flags are false, records are retained indefinitely (KIP-1161).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CleanupPolicy {
@@ -78,6 +80,8 @@ pub struct LogConfig {
     pub retention_bytes: Option<u64>,
     /// `retention.ms`.
     pub retention_ms: Option<i64>,
+    /// From when `retention.ms` counts.
+    pub age_basis: AgeBasis,
     /// `segment.bytes`.
     pub segment_bytes: u32,
     /// `segment.index.bytes`.
@@ -126,6 +130,7 @@ impl Default for LogConfig {
             preallocate: false,
             retention_bytes: None,
             retention_ms: Some(604_800_000),
+            age_basis: AgeBasis::Timestamp,
             segment_bytes: 1_073_741_824,
             segment_index_bytes: 10_485_760,
             segment_jitter_ms: 0,

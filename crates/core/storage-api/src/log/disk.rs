@@ -7,10 +7,10 @@ use ottla_extension::forecast::Forecast;
 use ottla_protocol::ids::{LogId, Offset, Timestamp};
 
 use super::{
-    AppendReport, CleanReport, DeletedLog, FlushReport, ForecastQuery, LogClean, LogConfig, LogDirUsage, LogMove,
-    LogOpen, LogRead, LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile, MetadataRebuild,
-    MoveReport, MoveStep, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits, ScrubReport, StorageError,
-    StrayId, StrayLog, StrayPart, TimestampAndOffset, UploadBacklog, UploadQuery,
+    AppendReport, CleanReport, DeletedLog, DeletionCause, FlushReport, ForecastQuery, LogClean, LogConfig, LogDirUsage,
+    LogMove, LogOpen, LogRead, LogRepair, LogRestart, LogScrub, LogSearch, LogState, LogWrite, MetadataFile,
+    MetadataRebuild, MoveReport, MoveStep, ProducerExpiration, ReadSlice, RetentionLimits, RetentionReport,
+    ScrubReport, StorageError, StrayId, StrayLog, StrayPart, TimestampAndOffset, UploadBacklog, UploadQuery,
 };
 
 /// Correlates a report with its job. Allocated by the core.
@@ -70,7 +70,7 @@ pub enum DiskJob {
     /// Find the next records to upload. Not ordered with other jobs. Reported by [`DiskReport::UploadFound`].
     FindUpload(Ticket, UploadQuery),
     /// Raise a log's start offset. Reported by [`DiskReport::LogStartAdvanced`].
-    AdvanceLogStart(LogId, Offset),
+    AdvanceLogStart(LogId, Offset, DeletionCause),
     /// Record the log's high watermark. It is checkpointed, and retention deletes no records at or above it. Not
     /// reported.
     UpdateHighWatermark(LogId, Offset),
@@ -171,7 +171,7 @@ impl DiskJob {
             | Self::Truncate(log, _)
             | Self::TruncateFully(log, _)
             | Self::LoadRecords { log, .. }
-            | Self::AdvanceLogStart(log, _)
+            | Self::AdvanceLogStart(log, ..)
             | Self::UpdateHighWatermark(log, _)
             | Self::Configure(log, _)
             | Self::Roll(log)
@@ -232,8 +232,8 @@ pub enum DiskReport {
     UploadFound(Ticket, Result<UploadBacklog, StorageError>),
     /// Completes [`DiskJob::AdvanceLogStart`].
     LogStartAdvanced(LogId, Result<Offset, StorageError>),
-    /// Completes [`DiskJob::ApplyRetention`], with one entry per retention pass that deleted segments.
-    RetentionApplied(LogId, Result<Vec<RemovedSegments>, StorageError>),
+    /// Completes [`DiskJob::ApplyRetention`].
+    RetentionApplied(LogId, Result<RetentionReport, StorageError>),
     /// Completes [`DiskJob::Clean`].
     Cleaned(LogId, Result<CleanReport, StorageError>),
     /// Completes [`DiskJob::Scrub`].

@@ -31,6 +31,6 @@ pub struct RemoteExtent {
     pub offsets: Range<Offset>,
     /// The size of those records.
     pub size_bytes: u64,
-    /// The segment's largest timestamp.
-    pub max_timestamp: Timestamp,
+    /// The time from which the segment [ages](super::AgeBasis::start).
+    pub ages_from: Timestamp,
 }

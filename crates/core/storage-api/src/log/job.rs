@@ -98,13 +98,15 @@ pub struct LogWrite {
     pub now: Timestamp,
     /// The omissions of the replica that the batches are copied from.
     pub source: Omissions,
+    /// A time by which the batches had arrived in the cluster. It is `now` unless they are copied from another replica.
+    pub arrived_at: Timestamp,
 }
 
 impl LogWrite {
     /// Returns an append of batches that are not copied from another replica of a compacted log.
     #[must_use]
     pub fn new(log: LogId, batches: Vec<PendingBatch>, now: Timestamp) -> Self {
-        Self { log, batches, now, source: Omissions::default() }
+        Self { log, batches, now, source: Omissions::default(), arrived_at: now }
     }
 }
 
@@ -190,6 +192,8 @@ pub struct ReadSlice {
     pub omissions: Option<Omissions>,
     /// Whether the read has met a transaction index that a [`LogScrub`](super::LogScrub) has to rebuild.
     pub needs_examination: bool,
+    /// A time by which the batches had arrived, if that is known.
+    pub arrived_at: Option<Timestamp>,
 }
 
 impl ReadSlice {
@@ -204,6 +208,7 @@ impl ReadSlice {
             is_sequential: false,
             omissions: None,
             needs_examination: false,
+            arrived_at: None,
         }
     }
 }
@@ -258,6 +263,15 @@ pub struct RetentionLimits {
     pub log_start_offset: Offset,
     /// `local.retention.*` applies only to the records below this offset, which are in remote storage.
     pub local_log_start_offset: Offset,
+}
+
+/// The result of a retention job.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RetentionReport {
+    /// One entry per pass that deleted records.
+    pub passes: Vec<RemovedSegments>,
+    /// Whether expired records stay because of [`RetentionLimits::log_start_offset`].
+    pub is_limited: bool,
 }
 
 /// The reason segments were deleted.

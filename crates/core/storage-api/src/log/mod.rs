@@ -30,7 +30,8 @@ pub use forecast::{ForecastQuery, RemoteExtent};
 pub use job::{
     AbortedTransaction, AppendReport, CleanReport, CleanerStats, FlushReport, LOST_DIRECTORY, LogClean, LogDirUsage,
     LogOpen, LogRead, LogSearch, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason,
-    RemovedSegments, RetentionLimits, StorageError, StorageErrorKind, TimestampAndOffset, Verification,
+    RemovedSegments, RetentionLimits, RetentionReport, StorageError, StorageErrorKind, TimestampAndOffset,
+    Verification,
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
@@ -38,7 +39,7 @@ pub use producers::{
     AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerExpiration, ProducerState, ProducerTable,
     SequenceCheck,
 };
-pub use retention::{bytes_until_excess, retained_until};
+pub use retention::{AgeBasis, DeletionCause, bytes_until_excess, retained_until};
 pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};
 pub use strays::{StrayId, StrayLog, StrayPart};
 pub use tiering::{LogPrefix, LogRestart, Upload, UploadBacklog, UploadQuery};

@@ -4,7 +4,36 @@
 
 use ottla_protocol::ids::Timestamp;
 
-/// Returns the last time at which `retention.ms` keeps a segment whose largest timestamp is `newest`.
+/// From when `retention.ms` counts for a segment (ADR 0053).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AgeBasis {
+    /// From its largest timestamp, as in Apache Kafka.
+    Timestamp,
+    /// From that or from the arrival of its last record, whichever is later.
+    Arrival,
+}
+
+impl AgeBasis {
+    /// Returns the time from which a segment ages.
+    #[must_use]
+    pub fn start(self, largest_timestamp: Timestamp, arrived_at: Timestamp) -> Timestamp {
+        match self {
+            Self::Timestamp => largest_timestamp,
+            Self::Arrival => largest_timestamp.max(arrived_at),
+        }
+    }
+}
+
+/// Why the start of a log advances.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeletionCause {
+    /// The records have expired. Their bytes go with their segment.
+    Retention,
+    /// Someone wants them gone, so their bytes are erased from their segment (ADR 0049).
+    Trim,
+}
+
+/// Returns the last time at which `retention.ms` keeps a segment that [ages](AgeBasis::start) from `newest`.
 #[must_use]
 pub const fn retained_until(newest: Timestamp, retention_ms: i64) -> Timestamp {
     Timestamp::new(newest.get().saturating_add(retention_ms))

@@ -1,6 +1,6 @@
 //! Stray logs: partition directories that a broker keeps, but does not serve.
 
-use ottla_protocol::ids::LogId;
+use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::BatchHeader;
 
 /// Identifies a stray directory until the node restarts. A stray that is found later has a higher id.
@@ -27,4 +27,6 @@ pub enum StrayPart {
     All,
     /// The segments before [`StrayLog::last_segment_start`].
     EarlierSegments,
+    /// The records below the partition's log start offset.
+    Below(Offset),
 }

@@ -42,6 +42,8 @@ pub struct Upload {
     pub size_bytes: u32,
     /// The largest timestamp, or the file's modification time if no record has one.
     pub max_timestamp: Timestamp,
+    /// A time by which the records had arrived.
+    pub arrived_at: Timestamp,
     /// Whether any batch is the marker of an aborted transaction.
     pub has_abort_markers: bool,
 }

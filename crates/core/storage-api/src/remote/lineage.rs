@@ -129,6 +129,7 @@ mod tests {
             size_bytes: 100 * u32::try_from(len).unwrap(),
             max_timestamp: Timestamp::new(0),
             epochs: history(fork).slice(&offsets),
+            arrived_at: Timestamp::new(0),
             has_abort_markers: false,
             broker: NodeId::new(1),
             created_at: Timestamp::new(0),

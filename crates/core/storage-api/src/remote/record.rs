@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_extension::tags::{METADATA_OFFSET_TAG, TOPIC_DELETED_TAG};
+use ottla_extension::tags::{ARRIVAL_TAG, METADATA_OFFSET_TAG, TOPIC_DELETED_TAG};
 use ottla_protocol::hash::murmur2;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::messages::{
@@ -79,12 +79,14 @@ impl RemoteRecord {
             return None;
         }
 
+        let max_timestamp = Timestamp::new(record.max_timestamp_ms);
         let segment = RemoteSegment {
             log: LogId { topic_id: at.id, partition: PartitionId::new(at.partition) },
             topic: at.name.into(),
             id,
             size_bytes: u32::try_from(record.segment_size_in_bytes).ok()?,
-            max_timestamp: Timestamp::new(record.max_timestamp_ms),
+            max_timestamp,
+            arrived_at: ARRIVAL_TAG.read(&record.unknown_tagged_fields).unwrap_or(max_timestamp),
             epochs: EpochCache::from_entries(epochs).slice(&offsets),
             has_abort_markers: !record.txn_index_empty,
             broker: NodeId::new(record.broker_id),
@@ -160,6 +162,9 @@ impl RemoteSegment {
         };
 
         METADATA_OFFSET_TAG.write(&metadata_offset, &mut record.unknown_tagged_fields);
+        if self.arrived_at != self.max_timestamp {
+            ARRIVAL_TAG.write(&self.arrived_at, &mut record.unknown_tagged_fields);
+        }
 
         let mut w = write_frame(ADDED, 0);
         record.encode(&mut w, 0).expect(ENCODABLE);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp, Uuid};
 
-use crate::log::EpochCache;
+use crate::log::{AgeBasis, EpochCache};
 
 /// The metadata of a remote segment, which never changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub struct RemoteSegment {
     pub size_bytes: u32,
     /// The largest timestamp of the batches.
     pub max_timestamp: Timestamp,
+    /// A time by which they had arrived. It is `max_timestamp` if the uploader has not recorded one.
+    pub arrived_at: Timestamp,
     /// The leader epochs of the batches.
     pub epochs: EpochCache,
     /// Whether the transaction index may have entries.
@@ -30,6 +32,14 @@ pub struct RemoteSegment {
     pub broker: NodeId,
     /// When the upload started.
     pub created_at: Timestamp,
+}
+
+impl RemoteSegment {
+    /// Returns the time from which `retention.ms` counts.
+    #[must_use]
+    pub fn ages_from(&self, basis: AgeBasis) -> Timestamp {
+        basis.start(self.max_timestamp, self.arrived_at)
+    }
 }
 
 /// The state of a remote segment, with its code in `__remote_log_metadata`. States only advance.

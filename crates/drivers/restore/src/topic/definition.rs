@@ -96,7 +96,7 @@ impl<'a> Definition<'a> {
         let described = admin.repeat(admin.api_timeout(), Error::is_retriable, describe).await;
         let (partitions, configs) = described.map_err(during("describe the unfinished topic"))?;
 
-        let TopicConfigs { mut overrides, mut effective } = configs;
+        let TopicConfigs { mut overrides, mut effective, .. } = configs;
         overrides.extend(changes.iter().cloned());
         effective.extend(changes.iter().cloned());
 

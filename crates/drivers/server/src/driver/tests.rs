@@ -160,7 +160,8 @@ async fn log_jobs_complete_in_order_and_flush_covers_earlier_appends() {
 async fn busy_logs_share_the_pool_with_other_logs() {
     const LOGS: i32 = 100;
     const MAX_JOBS: usize = 1_000_000;
-    let job = |log| Effect::Disk(DiskJob::AdvanceLogStart(log, Offset::ZERO));
+    let job =
+        |log| Effect::Disk(DiskJob::AdvanceLogStart(log, Offset::ZERO, ottla_storage_api::log::DeletionCause::Trim));
     let (done, finished) = channel();
     let mut waiting: Vec<_> = (0..LOGS).map(|index| LogId { partition: PartitionId::new(index), ..LOG }).collect();
     let mut jobs = 0;

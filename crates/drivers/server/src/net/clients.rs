@@ -11,7 +11,6 @@ use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use ottla_engine::metadata::topic_config;
-use ottla_protocol::records::TimestampType;
 use ottla_storage_api::log::LogConfig;
 use ottla_usage::{Catalog, Outcome, Rejection, Report, RequestSummary, Sender, TopicKey, Tracker, TrackerStats};
 use parking_lot::Mutex;
@@ -156,14 +155,6 @@ impl Catalog for Topics<'_> {
     fn exists(&self, topic: &str) -> bool {
         let look_up = || self.driver.with_image(|image| image.topics.by_name(topic).is_some());
         *self.existence.borrow_mut().entry(topic.to_owned()).or_insert_with(look_up)
-    }
-
-    fn retention_ms(&self, topic: &str) -> Option<i64> {
-        let log = self.log_config(topic)?;
-        if !log.cleanup_policy.delete || log.timestamp_type == TimestampType::LogAppendTime {
-            return None;
-        }
-        log.retention_ms
     }
 
     fn has_leader_only_acks(&self, topic: &str) -> bool {

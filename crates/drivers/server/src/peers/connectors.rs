@@ -67,8 +67,7 @@ impl Connectors {
             | Link::Markers
             | Link::Verification
             | Link::Positions
-            | Link::ShareState
-            | Link::ShareLag => &self.brokers,
+            | Link::ShareState => &self.brokers,
         }
     }
 }

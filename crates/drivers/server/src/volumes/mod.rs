@@ -158,7 +158,7 @@ fn topic_limits(id: TopicId, image: &Image, node: &NodeConfig) -> Option<TopicLi
 
     // Internal topics are compacted, or have a name that marks them.
     let policy = config.log.cleanup_policy;
-    let cleanup = if config.hold.is_some() {
+    let cleanup = if config.hold().is_some_and(|hold| hold.has_list()) {
         Cleanup::Held
     } else if policy.compact || !policy.delete || config.is_restoring || topic.name.starts_with("__") {
         Cleanup::Managed

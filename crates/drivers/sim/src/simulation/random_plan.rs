@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_config::topic::hold::{ALL_GROUPS, HOLD_GROUPS};
+use ottla_config::topic::hold::{ALL_GROUPS, HOLD_ACTIVE_MS, HOLD_GROUPS};
 use ottla_storage::CrashKind;
 
 use super::features::{Feature, Features};
@@ -211,6 +211,9 @@ fn hold_retention(seed: u64, has_share_group: bool, topics: &mut [PlannedTopic])
         topic.configs.retain(|(name, _)| *name != "retention.ms");
         topic.configs.push(("retention.ms", (min_ms + random.below(1_000)).to_string()));
         topic.configs.push((HOLD_GROUPS, groups.join(",")));
+        if random.chance(1, 4) {
+            topic.configs.push((HOLD_ACTIVE_MS, random.between(500, 10_000).to_string()));
+        }
     }
 }
 

@@ -107,6 +107,9 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Returns the modification time of a file.
     fn modified(&self, path: &Path) -> io::Result<Timestamp>;
 
+    /// Sets the modification time of a file. A crash may undo that.
+    fn set_modified(&self, path: &Path, time: Timestamp) -> io::Result<()>;
+
     /// Atomically renames a file or directory, replacing any existing file at `to`.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 

@@ -9,7 +9,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{DirBuilderExt as _, FileExt, OpenOptionsExt as _};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ids::Timestamp;
 
@@ -100,6 +100,10 @@ impl Disk for RealDisk {
 
     fn modified(&self, path: &Path) -> io::Result<Timestamp> {
         Ok(to_timestamp(fs::metadata(path)?.modified()?))
+    }
+
+    fn set_modified(&self, path: &Path, time: Timestamp) -> io::Result<()> {
+        File::open(path)?.set_modified(UNIX_EPOCH + Duration::from_millis(time.get().try_into().unwrap_or(0)))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {

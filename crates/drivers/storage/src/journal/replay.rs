@@ -9,11 +9,15 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
 use ottla_collections::OrdMap;
+use ottla_protocol::ids::Timestamp;
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
 use super::{NAME, try_each_in_parallel, verify};
 use crate::files::clean_shutdown;
 use crate::{Disk, DiskFile, FileMode};
+
+/// How far the journal's modification time can be behind its last write after a power loss. Linux stores it within 30 s.
+const MODIFIED_LAG_MS: i64 = 60_000;
 
 /// Contiguous data that the journal has for a segment file.
 #[derive(Debug, Clone)]
@@ -40,12 +44,23 @@ struct Area {
 pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path) -> io::Result<()> {
     let Some(files) = read_runs(disk, log_dir)? else { return Ok(()) };
     let files: Vec<_> = files.iter().collect();
+    let written_by = Timestamp::new(disk.modified(&log_dir.join(NAME))?.get().saturating_add(MODIFIED_LAG_MS));
+
     try_each_in_parallel(disk, &files, |(path, runs)| {
+        let arrived_by = disk.modified(path)?.max(written_by);
+
         let file = disk.open(path, FileMode::Write)?;
         for run in *runs {
             file.write_at(run.position, &[IoSlice::new(&run.bytes)])?;
         }
-        file.sync_data()
+        file.sync_data()?;
+
+        // Retention counts from the file's modification time, and the node may have been off for long.
+        if disk.modified(path)? > arrived_by {
+            // Ignore the error: the records only stay longer.
+            let _ = disk.set_modified(path, arrived_by);
+        }
+        Ok(())
     })?;
 
     disk.remove_file(&log_dir.join(NAME))?;

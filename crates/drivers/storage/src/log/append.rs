@@ -4,7 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ottla_protocol::ids::{LogId, Offset, Timestamp};
-use ottla_storage_api::log::{AppendReport, LogConfig, LogWrite, PendingBatch, StorageError, StorageErrorKind};
+use ottla_storage_api::log::{
+    AgeBasis, AppendReport, LogConfig, LogWrite, PendingBatch, StorageError, StorageErrorKind,
+};
 
 use super::control::ControlBatch;
 use super::postponed_rolls::Due;
@@ -79,12 +81,13 @@ impl Log {
         let mut rest = write.batches.as_slice();
         while let Some(first) = rest.first() {
             let mut active = self.active();
-            if self.should_roll(&active, first, &config, write.now)? {
+            if self.should_roll(&active, first, &config, write)? {
                 active = self.roll(&active, next_base(&active, first))?;
                 rolled = true;
             }
 
-            active.created_at_or_init(write.now);
+            active.created_at_or_init(write.arrived_at);
+            active.note_arrival(write.arrived_at);
             let (fitting, later) = rest.split_at(count_fitting(&active, rest, &config));
             if !later.is_empty() && undo_point.is_none() {
                 active.newest()?;
@@ -119,7 +122,7 @@ impl Log {
         active: &Segment,
         batch: &PendingBatch,
         config: &LogConfig,
-        now: Timestamp,
+        &LogWrite { now, arrived_at, .. }: &LogWrite,
     ) -> Result<bool, StorageError> {
         if overflows_relative_offset(active.base, batch) {
             // Roll even if the segment is empty. A compacted leader log can have large gaps, so a follower's first
@@ -139,11 +142,14 @@ impl Log {
             return Ok(self.may_roll(active, Due::BySize, config, now));
         }
 
+        let timestamp = batch.summary.max_timestamp;
+        let open_ms = || arrived_at.get() - active.created_at_or_init(arrived_at).get();
         let age_ms = match active.first_timestamp()? {
-            Some(first) if first.get() >= 0 && batch.summary.max_timestamp >= first => {
-                batch.summary.max_timestamp.get() - first.get()
+            Some(first) if first.get() >= 0 && timestamp >= first => {
+                let span_ms = timestamp.get() - first.get();
+                if is_late(timestamp, arrived_at, config) { span_ms.max(open_ms()) } else { span_ms }
             }
-            _ => now.get() - active.created_at_or_init(now).get(),
+            _ => open_ms(),
         };
 
         let is_due = age_ms > config.segment_ms.saturating_sub(jitter_ms(self.id, active.base, config));
@@ -244,6 +250,12 @@ impl Log {
         }
         Ok(())
     }
+}
+
+/// Returns whether a batch has arrived so long after its timestamp that its segment has to roll by the clock. Otherwise
+/// a producer whose timestamps stand still would keep the segment from ever expiring.
+pub(super) fn is_late(timestamp: Timestamp, arrived_at: Timestamp, config: &LogConfig) -> bool {
+    config.age_basis == AgeBasis::Arrival && arrived_at.get().saturating_sub(timestamp.get()) > config.segment_ms
 }
 
 /// Returns whether `batches` skip any offset from `next` on, because they are copies from a compacted log.

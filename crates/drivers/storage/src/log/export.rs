@@ -79,7 +79,7 @@ impl Log {
 
                 let start = if backlog.due_segments == 0 { start } else { Boundary::new(0, segment.base) };
                 if backlog.due_segments == 0 && next.base <= query.upper {
-                    backlog.next = Some(describe(segment, start, next.base)?);
+                    backlog.next = Some(describe(segment, start, next.base, query.now)?);
                 }
 
                 backlog.due_segments += 1;
@@ -233,7 +233,7 @@ fn boundary_at(segment: &Segment, offset: Offset) -> Result<Boundary, StorageErr
 }
 
 /// Describes the batches from `start` to the end of a closed segment.
-fn describe(segment: &Segment, start: Boundary, end: Offset) -> Result<Upload, StorageError> {
+fn describe(segment: &Segment, start: Boundary, end: Offset, now: Timestamp) -> Result<Upload, StorageError> {
     let mut newest = None;
     if start.position > 0 {
         let (mut cursor, mut next) = segment.cursor_at(start.next_offset)?;
@@ -249,6 +249,7 @@ fn describe(segment: &Segment, start: Boundary, end: Offset) -> Result<Upload, S
         offsets: start.next_offset..end,
         size_bytes: u32::try_from(segment.size_bytes() - start.position).unwrap_or(u32::MAX),
         max_timestamp: newest.map_or_else(|| segment.largest_timestamp(), Ok)?,
+        arrived_at: segment.arrived_at().min(now),
         has_abort_markers: segment.txn_index.file().len() > 0,
     })
 }

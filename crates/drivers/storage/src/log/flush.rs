@@ -357,6 +357,7 @@ impl Log {
         }
 
         active.close_indexes();
+        self.store_arrivals();
         Ok(())
     }
 }

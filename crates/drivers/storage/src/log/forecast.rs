@@ -10,10 +10,11 @@ use std::sync::Arc;
 use ottla_extension::forecast::{BytesBelow, Deletion, Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_storage_api::log::{
-    ForecastQuery, LogConfig, RemoteExtent, StorageError, bytes_until_excess, retained_until,
+    AgeBasis, ForecastQuery, LogConfig, RemoteExtent, StorageError, bytes_until_excess, retained_until,
 };
 
 use super::Log;
+use super::append::is_late;
 use crate::segment::Segment;
 
 /// A segment in either tier.
@@ -74,6 +75,7 @@ impl Log {
                     now: query.now,
                     deletion,
                     waits_for: WaitsFor::NoGroup,
+                    max_idle_ms: None,
                     bytes_below,
                     expired_bytes,
                 });
@@ -147,12 +149,14 @@ impl<'a> Schedule<'a> {
         let mut deletion = Deletion { end_offset: entry.part.offsets.end, by_time: None, by_size };
         let Some(retention_ms) = self.config.retention_ms else { return Ok(deletion) };
 
-        let newest = entry.part.newest()?;
+        let newest = entry.part.ages_from(self.config, self.query.now)?;
         let first = counted_from.map_or(newest, |counted_from| counted_from.min(newest));
         let last = counted_from.or(open_until).map_or(first, |bound| bound.max(first));
 
         let deleted_at = |timestamp| retained_until(timestamp, retention_ms).max(entry.not_before);
-        let latest = (!self.config.cleanup_policy.compact).then(|| deleted_at(last));
+        let is_unbounded = self.config.cleanup_policy.compact
+            || (counted_from.is_some() && self.config.age_basis == AgeBasis::Arrival);
+        let latest = (!is_unbounded).then(|| deleted_at(last));
         deletion.by_time = Some(TimeLimit { earliest: deleted_at(first), latest, retention_ms });
         Ok(deletion)
     }
@@ -160,8 +164,11 @@ impl<'a> Schedule<'a> {
     /// Returns until when a part takes new records, or `None` if the next one goes to another segment.
     fn open_until(&self, part: &Part<'_>) -> Result<Option<Timestamp>, StorageError> {
         let Place::Active(segment) = part.place else { return Ok(None) };
-        let first = segment.first_timestamp()?.filter(|first| first.get() >= 0);
-        let opened = first.or(segment.state().created_at).unwrap_or(self.query.now);
+        let created_at = segment.state().created_at;
+        let counts = |first: &Timestamp| {
+            first.get() >= 0 && !created_at.is_some_and(|created_at| is_late(*first, created_at, self.config))
+        };
+        let opened = segment.first_timestamp()?.filter(counts).or(created_at).unwrap_or(self.query.now);
 
         let rolls_at = Timestamp::new(opened.get().saturating_add(self.config.segment_ms));
         Ok((rolls_at >= self.query.now).then_some(rolls_at))
@@ -207,10 +214,10 @@ impl<'a> Part<'a> {
         Self { offsets: extent.offsets.clone(), size_bytes: extent.size_bytes, place: Place::Remote(extent) }
     }
 
-    fn newest(&self) -> Result<Timestamp, StorageError> {
+    fn ages_from(&self, config: &LogConfig, now: Timestamp) -> Result<Timestamp, StorageError> {
         match self.place {
-            Place::Remote(extent) => Ok(extent.max_timestamp),
-            Place::Sealed(segment) | Place::Active(segment) => segment.largest_timestamp(),
+            Place::Remote(extent) => Ok(extent.ages_from),
+            Place::Sealed(segment) | Place::Active(segment) => segment.ages_from(config.age_basis, now),
         }
     }
 }

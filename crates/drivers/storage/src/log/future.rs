@@ -242,6 +242,7 @@ impl Log {
         let load = |segment: &Arc<Segment>| {
             let (copy, _) = Segment::load(shared, &dir, segment.base, segment.base)?;
             copy.restore_state(segment.state());
+            copy.inherit_arrival(segment.arrived_at());
             copy.txn_index.expect(segment.txn_index.checksum());
             Ok(copy)
         };

@@ -37,7 +37,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use ottla_protocol::ids::{LogId, Offset, PartitionId, ProducerId};
+use ottla_protocol::ids::{LogId, Offset, PartitionId, ProducerId, Timestamp};
 use ottla_storage_api::log::{DerivedState, DerivedStateWriter, EpochCache, LogConfig, ProducerState, StorageError};
 use parking_lot::{Mutex, RecursiveRwLock, RwLock};
 
@@ -88,6 +88,8 @@ pub(crate) struct Log {
     is_modified: AtomicBool,
     /// Whether a segment has not rolled on time since the log was opened, because memory was short.
     has_postponed_roll: AtomicBool,
+    /// Where the log ended at some earlier times, oldest first. Empty unless rolls are postponed.
+    past_ends: Mutex<Vec<(Timestamp, Offset)>>,
     /// A copy of the gaps in the bounds, so that reads do not wait while that file is written.
     gaps: Mutex<Gaps>,
     /// Held by compaction, retention, erasure, truncation, the scrubber, repairs and the last step of a move.

@@ -174,6 +174,7 @@ impl Log {
             has_unflushed_marker: AtomicBool::new(false),
             is_modified: AtomicBool::new(false),
             has_postponed_roll: AtomicBool::new(false),
+            past_ends: Mutex::default(),
             gaps: Mutex::new(gaps),
             cleaning: Mutex::default(),
             is_cleaning_stopped: AtomicBool::new(false),

@@ -10,16 +10,20 @@ use std::sync::atomic::Ordering;
 
 use ottla_protocol::ids::{LogId, Offset, PartitionName, Timestamp};
 use ottla_storage_api::log::{
-    LogConfig, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError, retained_until,
+    AgeBasis, LogConfig, LogSearch, OffsetQuery, RemovalReason, RemovedSegments, RetentionLimits, StorageError,
+    retained_until,
 };
 
 use super::Log;
+use super::retention::Removed;
 use crate::segment::Segment;
 
 /// The least time between two rolls for compaction while memory is short. The cleaner could not keep up with more.
 const MIN_COMPACTION_ROLL_INTERVAL_MS: i64 = 1000;
 /// A compacted log with fewer segments has nothing left for the cleaner but its active one.
 const MERGED_SEGMENTS: usize = 4;
+/// How often the end of a log is noted within its retention, at most.
+const ENDS_PER_RETENTION: i64 = 16;
 
 /// Why a segment is due to roll.
 #[derive(Debug, Clone, Copy)]
@@ -58,10 +62,16 @@ impl Log {
     /// goes once its last record has expired too.
     pub(super) fn expire_within_segment(
         &self,
+        removed: &mut Removed,
         now: Timestamp,
         limits: RetentionLimits,
-    ) -> Result<Option<RemovedSegments>, StorageError> {
-        let Some(expired_before) = self.overdue_expiry(now)? else { return Ok(None) };
+    ) -> Result<(), StorageError> {
+        let aged_end = self.aged_end(now);
+        if aged_end == Some(Offset::ZERO) {
+            return Ok(());
+        }
+
+        let Some(expired_before) = self.overdue_expiry(now)? else { return Ok(()) };
         self.roll_only_segment()?;
 
         let offsets = self.offsets();
@@ -69,23 +79,58 @@ impl Log {
         // Damage is for the scrubber to report. Until its repair, the records stay.
         let Ok(found) = self.find_offset(&LogSearch { log: self.id, query, upper: offsets.end, skips_damage: false })
         else {
-            return Ok(None);
+            return Ok(());
         };
-        let limit = limits.log_start_offset.min(offsets.high_watermark);
-        let start = found.map_or(Offset::ZERO, |found| found.offset).min(limit);
+
+        let ends = [found.map(|found| found.offset), aged_end];
+        let expired_end = ends.into_iter().flatten().min().unwrap_or_default().min(offsets.high_watermark);
+        let start = expired_end.min(limits.log_start_offset);
+        removed.is_limited |= expired_end > start.max(offsets.start);
         if start <= offsets.start {
-            return Ok(None);
+            return Ok(());
         }
 
         let start = self.advance_start_durably(start)?;
-        let reason = RemovalReason::Time;
-        Ok(Some(RemovedSegments {
-            reason,
+        removed.passes.push(RemovedSegments {
+            reason: RemovalReason::Time,
             segments: 0,
             size_bytes: 0,
             log_start_offset: start,
             local_log_start_offset: start,
-        }))
+        });
+        Ok(())
+    }
+
+    /// Returns an offset below which `retention.ms` has passed since each record's arrival, or `None` if the arrival
+    /// does not matter.
+    ///
+    /// A segment knows only the arrival of its last record. So while rolls are postponed, each retention job notes
+    /// where the log ends.
+    fn aged_end(&self, now: Timestamp) -> Option<Offset> {
+        let config = self.config();
+        let (AgeBasis::Arrival, Some(retention_ms)) = (config.age_basis, config.retention_ms) else {
+            return None;
+        };
+        if !self.expires_within_segments(&config) {
+            return Some(Offset::ZERO);
+        }
+
+        let now_end = self.offsets().end;
+        let mut ends = self.past_ends.lock();
+        if ends.last().is_none_or(|(time, _)| now > retained_until(*time, retention_ms / ENDS_PER_RETENTION)) {
+            ends.push((now, now_end));
+        }
+
+        let aged_count = ends.partition_point(|(time, _)| now > retained_until(*time, retention_ms));
+        ends.drain(..aged_count.saturating_sub(1));
+        Some(if aged_count > 0 { ends[0].1 } else { Offset::ZERO })
+    }
+
+    /// Retention itself rolls a tiered log. A restart forgets which logs have postponed a roll.
+    fn expires_within_segments(&self, config: &LogConfig) -> bool {
+        let is_postponing =
+            self.has_postponed_roll.load(Ordering::Relaxed) || self.shared.open_files.segments.is_postponing();
+        is_postponing && config.tiering.is_none() && config.cleanup_policy.delete
     }
 
     /// Rolls the active segment if it is the first, because further records would keep its file from ever expiring.
@@ -119,10 +164,7 @@ impl Log {
     /// Returns when a segment rolls unless that is postponed, or `None` if retention deletes only whole segments.
     fn timely_roll(&self, segment: &Segment) -> Result<Option<Timestamp>, StorageError> {
         let config = self.config();
-        // Retention itself rolls a tiered log. A restart forgets which logs have postponed a roll.
-        let is_affected = config.tiering.is_none()
-            && (self.has_postponed_roll.load(Ordering::Relaxed) || self.shared.open_files.segments.is_postponing());
-        if !is_affected || !config.cleanup_policy.delete {
+        if !self.expires_within_segments(&config) {
             return Ok(None);
         }
 

@@ -156,7 +156,9 @@ impl Log {
         }
 
         let Outcomes { aborted, needs_rebuild: needs_examination, .. } = outcomes;
-        Ok(ReadSlice { aborted, is_sequential, needs_examination, ..ReadSlice::new(records, next_offset, time) })
+        let arrived_at = Some(segment.arrived_at());
+        let slice = ReadSlice::new(records, next_offset, time);
+        Ok(ReadSlice { aborted, is_sequential, needs_examination, arrived_at, ..slice })
     }
 
     /// Lets a read share its verification with others, unless the log shows any sign of damage.

@@ -1,5 +1,6 @@
 //! Retention: deletes the oldest segments of a log.
 
+use std::cell::Cell;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +20,8 @@ use crate::segment::Segment;
 pub(crate) struct Removed {
     pub(crate) passes: Vec<RemovedSegments>,
     pub(crate) files: Vec<PathBuf>,
+    /// See [`RetentionReport::is_limited`](ottla_storage_api::log::RetentionReport::is_limited).
+    pub(crate) is_limited: bool,
 }
 
 /// The state of a retention run. The caller holds `writer` while it deletes segments.
@@ -104,6 +107,7 @@ impl Log {
         let writer = self.writer.lock();
         let config = self.config();
         self.remove_below_start(removal)?;
+        self.store_arrivals();
 
         // Older records that are only remote have to expire first, which the leader decides.
         let has_remote_only_records = config.tiering.is_some() && self.local_start() != self.offsets().start;
@@ -123,9 +127,15 @@ impl Log {
         }
         drop(writer);
 
-        let pass = self.expire_within_segment(now, limits)?;
-        removal.removed.passes.extend(pass);
-        Ok(())
+        self.expire_within_segment(&mut removal.removed, now, limits)
+    }
+
+    /// Dates the files of the segments that have changed. No append may run meanwhile.
+    pub(super) fn store_arrivals(&self) {
+        let segments = self.segments.read().clone();
+        for (index, segment) in segments.iter().enumerate() {
+            segment.store_arrival(index + 1 == segments.len());
+        }
     }
 
     /// Applies `retention.bytes` and `retention.ms` to the segments that end at or below `limit`.
@@ -137,17 +147,23 @@ impl Log {
         limit: Offset,
     ) -> Result<(), StorageError> {
         let end = self.offsets().end;
-        let is_below_limit = |next_base: Option<Offset>| next_base.unwrap_or(end) <= limit;
-        self.remove_by_size(removal, config.retention_bytes, is_below_limit)?;
+        let is_limited = Cell::new(false);
+        let may_remove = |next_base: Option<Offset>| {
+            let is_below_limit = next_base.unwrap_or(end) <= limit;
+            is_limited.set(is_limited.get() || !is_below_limit);
+            is_below_limit
+        };
 
-        let Some(retention_ms) = config.retention_ms else { return Ok(()) };
-        self.remove_while(removal, RemovalReason::Time, |segment, next_base| {
-            if !is_below_limit(next_base) {
-                return Ok(false);
-            }
+        self.remove_by_size(removal, config.retention_bytes, may_remove)?;
+        if let Some(retention_ms) = config.retention_ms {
+            self.remove_while(removal, RemovalReason::Time, |segment, next_base| {
+                let has_expired = now > retained_until(segment.ages_from(config.age_basis, now)?, retention_ms);
+                Ok(has_expired && may_remove(next_base))
+            })?;
+        }
 
-            Ok(now > retained_until(segment.largest_timestamp()?, retention_ms))
-        })
+        removal.removed.is_limited = is_limited.get();
+        Ok(())
     }
 
     /// Applies `local.retention.bytes` and `local.retention.ms` to the sealed segments that end at or below

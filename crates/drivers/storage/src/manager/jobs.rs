@@ -40,7 +40,9 @@ impl LogManager {
             DiskJob::FindUpload(ticket, query) => {
                 DiskReport::UploadFound(ticket, self.modify_log(query.log, |_, log| log.find_upload(&query)))
             }
-            DiskJob::AdvanceLogStart(log, to) => DiskReport::LogStartAdvanced(log, self.advance_log_start(log, to)),
+            DiskJob::AdvanceLogStart(log, to, cause) => {
+                DiskReport::LogStartAdvanced(log, self.delete_below(log, to, cause))
+            }
             DiskJob::ApplyRetention { log, now, producer_expiration, limits } => {
                 self.expire_producers(log, now, producer_expiration);
                 DiskReport::RetentionApplied(log, self.apply_retention_within(log, now, limits))

@@ -36,8 +36,8 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LogId, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::topic_name::is_group_topic;
 use ottla_storage_api::log::{
-    LogConfig, LogDirUsage, LogRead, LogSearch, ProducerExpiration, ReadSlice, RemovedSegments, RetentionLimits,
-    StorageError, StorageErrorKind, TimestampAndOffset,
+    DeletionCause, LogConfig, LogDirUsage, LogRead, LogSearch, ProducerExpiration, ReadSlice, RemovedSegments,
+    RetentionLimits, RetentionReport, StorageError, StorageErrorKind, TimestampAndOffset,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -346,6 +346,11 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn advance_log_start(&self, log: LogId, to: Offset) -> Result<Offset, StorageError> {
+        self.delete_below(log, to, DeletionCause::Trim)
+    }
+
+    /// Like [`LogManager::advance_log_start`], but expired records are left to the deletion of their segment.
+    fn delete_below(&self, log: LogId, to: Offset, cause: DeletionCause) -> Result<Offset, StorageError> {
         self.modify_log(log, |log_dir, log| {
             // Flush first: a durable log start offset must not be beyond the durable end of the log.
             // The share coordinator deletes records because later ones replace them, which must then be durable too.
@@ -354,7 +359,9 @@ impl LogManager {
 
             let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to));
             log_dir.checkpoints.mark_changed(log.id);
-            self.track_erasure(log);
+            if cause == DeletionCause::Trim {
+                self.track_erasure(log);
+            }
             advanced
         })
     }
@@ -393,7 +400,7 @@ impl LogManager {
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
         let limits = RetentionLimits { log_start_offset: Offset::new(i64::MAX), local_log_start_offset: Offset::ZERO };
-        self.apply_retention_within(log, now, limits)
+        Ok(self.apply_retention_within(log, now, limits)?.passes)
     }
 
     /// Like [`LogManager::apply_retention`], but within `limits`. Also applies `local.retention.*`.
@@ -405,7 +412,7 @@ impl LogManager {
         log: LogId,
         now: Timestamp,
         limits: RetentionLimits,
-    ) -> Result<Vec<RemovedSegments>, StorageError> {
+    ) -> Result<RetentionReport, StorageError> {
         self.modify_log(log, |log_dir, log| {
             let removed = self.with_reserve(log_dir, Share::All, || log.apply_retention(now, limits))?;
             if !removed.passes.is_empty() {
@@ -413,7 +420,7 @@ impl LogManager {
             }
 
             self.schedule_file_deletion(log, removed.files);
-            Ok(removed.passes)
+            Ok(RetentionReport { passes: removed.passes, is_limited: removed.is_limited })
         })
     }
 

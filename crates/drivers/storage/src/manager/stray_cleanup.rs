@@ -1,21 +1,23 @@
 //! Keeps the list of stray directories, reads their last batches, and deletes those that the engine has found to be
 //! redundant (ADR 0034).
 
+use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LogId, Offset, Uuid};
-use ottla_protocol::records::BatchHeader;
+use ottla_protocol::records::{BatchHeader, BatchView};
 use ottla_storage_api::log::{EpochCache, StrayId, StrayLog, StrayPart};
 
 use super::LogManager;
 use super::log_dir::LogDir;
-use crate::damage::{Boundary, Expected, Found, Verifier, is_torn_write};
+use crate::cut::cut_batch;
+use crate::damage::{Boundary, Expected, Found, Verifier, install_copy, is_torn_write, remove_indexes, write_copy};
 use crate::files::names::{self, DirName, FileKind};
 use crate::files::partition_metadata;
-use crate::segment::MAX_RELATIVE_OFFSET;
+use crate::segment::{BatchInfo, MAX_RELATIVE_OFFSET};
 use crate::{Disk, FileMode};
 
 /// The strays in one log directory.
@@ -125,13 +127,13 @@ impl LogManager {
                     self.strays.lock().by_id.remove(&id);
                 }
             }
-            StrayPart::EarlierSegments => {
-                let _ = remove_earlier_segments(disk, &path);
-                let size_bytes = size_of_files(disk, &path);
-                if let Some(stray) = self.strays.lock().by_id.get_mut(&id) {
-                    stray.size_bytes = size_bytes;
-                }
-            }
+            StrayPart::EarlierSegments => drop(remove_earlier_segments(disk, &path)),
+            StrayPart::Below(start) => drop(trim(disk, &path, start)),
+        }
+
+        let size_bytes = size_of_files(disk, &path);
+        if let Some(stray) = self.strays.lock().by_id.get_mut(&id) {
+            stray.size_bytes = size_bytes;
         }
     }
 }
@@ -188,12 +190,28 @@ fn segments_with_data(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<Offset>> {
     Ok(bases)
 }
 
-/// Returns `None` if the segment has only a torn write. Fails if it has damage that a crash cannot explain.
+/// Returns `None` if the segment has only a torn write.
 fn read_first_and_last_batch(
     disk: &dyn Disk,
     dir: &Path,
     base: Offset,
 ) -> io::Result<Option<(BatchHeader, BatchHeader)>> {
+    let mut first = None;
+    let mut last = None;
+    for batch in read_batches(disk, dir, base)? {
+        let header = batch?.header;
+        first.get_or_insert(header);
+        last = Some(header);
+    }
+    Ok(first.zip(last))
+}
+
+/// Iterates over the batches of a segment. Fails at damage that a crash cannot explain.
+fn read_batches(
+    disk: &dyn Disk,
+    dir: &Path,
+    base: Offset,
+) -> io::Result<impl Iterator<Item = io::Result<BatchInfo>> + use<>> {
     let path = FileKind::Log.path(dir, base);
     let size_bytes = disk.file_len(&path)?;
     let file = disk.open(&path, FileMode::Read)?;
@@ -206,30 +224,51 @@ fn read_first_and_last_batch(
         epochs_end: Offset::ZERO,
     };
 
-    let mut first = None;
-    let mut last = None;
-    for found in Verifier::new(Arc::clone(&file), expected, Boundary::new(0, base)) {
-        match found {
-            Found::Batch(batch) => {
-                first.get_or_insert(batch.header);
-                last = Some(batch.header);
-            }
-            Found::Damage(damage) if is_torn_write(&file, size_bytes, &damage.bytes, damage.offsets.start) => {}
-            Found::Damage(_) => return Err(io::ErrorKind::InvalidData.into()),
-        }
-    }
-    Ok(first.zip(last))
+    let verifier = Verifier::new(Arc::clone(&file), expected, Boundary::new(0, base));
+    Ok(verifier.filter_map(move |found| match found {
+        Found::Batch(batch) => Some(Ok(batch)),
+        Found::Damage(damage) if is_torn_write(&file, size_bytes, &damage.bytes, damage.offsets.start) => None,
+        Found::Damage(_) => Some(Err(io::ErrorKind::InvalidData.into())),
+    }))
 }
 
 fn remove_earlier_segments(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
     let Some(last_base) = segments_with_data(disk, dir)?.pop() else { return Ok(()) };
+    remove_segments_before(disk, dir, last_base)
+}
 
+fn remove_segments_before(disk: &dyn Disk, dir: &Path, first_kept: Offset) -> io::Result<()> {
     let mut entries = disk.list(dir)?;
     entries.sort();
     for entry in entries {
-        if names::parse_segment_file(&entry.name).is_some_and(|(base, ..)| base < last_base) {
+        if names::parse_segment_file(&entry.name).is_some_and(|(base, ..)| base < first_kept) {
             disk.remove_file(&dir.join(entry.name))?;
         }
+    }
+    Ok(())
+}
+
+/// Erases the records below `start`. The segment that has the next record keeps its name, and loses its indexes.
+fn trim(disk: &dyn Disk, dir: &Path, start: Offset) -> Result<(), Box<dyn Error>> {
+    let Some(base) = segments_with_data(disk, dir)?.into_iter().rfind(|base| *base <= start) else { return Ok(()) };
+    remove_segments_before(disk, dir, base)?;
+
+    let is_deleted = |batch: &io::Result<BatchInfo>| batch.as_ref().is_ok_and(|it| it.header.next_offset() <= start);
+    let Some(first) = read_batches(disk, dir, base)?.find(|batch| !is_deleted(batch)).transpose()? else {
+        return Ok(remove_segments_before(disk, dir, base.next())?);
+    };
+
+    let path = FileKind::Log.path(dir, base);
+    let file = disk.open(&path, FileMode::Read)?;
+    let mut bytes = vec![0; first.header.size_bytes as usize];
+    file.read_exact_at(first.position, &mut bytes)?;
+
+    let cut = cut_batch(&BatchView::parse(&bytes)?, start)?;
+    if first.position > 0 || cut.is_some() {
+        let first_batch = cut.as_deref().unwrap_or(&bytes);
+        let copy = write_copy(disk, &path, &*file, file.len()?, &(0..first.end()), first_batch)?;
+        remove_indexes(disk, dir, base)?;
+        install_copy(disk, dir, &copy, &path)?;
     }
     Ok(())
 }

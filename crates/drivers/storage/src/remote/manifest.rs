@@ -301,6 +301,8 @@ impl Manifest {
             id: id("/id")?,
             size_bytes: self.chunk_index.original_file_size,
             max_timestamp: Timestamp::new(metadata.max_timestamp_ms),
+            // A manifest has no arrival, but the records were there before their upload.
+            arrived_at: Timestamp::new(metadata.event_timestamp_ms),
             epochs: EpochCache::from_entries(epochs).slice(&offsets),
             has_abort_markers: self.segment_indexes.transaction.is_some(),
             broker: NodeId::new(metadata.broker_id),
@@ -343,6 +345,7 @@ mod tests {
             size_bytes: 100,
             max_timestamp: Timestamp::new(1),
             epochs: EpochCache::default(),
+            arrived_at: Timestamp::new(0),
             has_abort_markers: true,
             broker: NodeId::new(1),
             created_at: Timestamp::new(1),

@@ -1,5 +1,6 @@
 //! A log segment: a file of record batches and its indexes.
 
+mod arrival;
 mod cursor;
 mod health;
 mod indexing;
@@ -21,6 +22,7 @@ use ottla_protocol::records::BatchHeader;
 use ottla_storage_api::log::{LogConfig, PendingBatch, StorageError};
 use parking_lot::Mutex;
 
+use self::arrival::Arrival;
 pub(crate) use self::cursor::BatchCursor;
 use self::health::Health;
 pub(crate) use self::indexing::IndexBounds;
@@ -59,6 +61,7 @@ pub(crate) struct Segment {
     pub(crate) time_index: TimeIndex,
     pub(crate) txn_index: TransactionIndex,
     state: Mutex<SegmentState>,
+    arrival: Mutex<Arrival>,
     /// See [`Segment::truncations`].
     truncations: AtomicU64,
     /// See [`Segment::is_shrinking`].
@@ -81,7 +84,7 @@ pub(crate) struct SegmentState {
     newest: Newest,
     /// The largest timestamp of the first batch, if known. `segment.ms` is measured from it.
     pub(crate) first_timestamp: Option<Timestamp>,
-    /// The wall-clock time of the first append in this process. `segment.ms` is measured from it if the batch
+    /// When the records of the first append in this process arrived. `segment.ms` is measured from it if the batch
     /// timestamps cannot be used.
     pub(crate) created_at: Option<Timestamp>,
     bytes_since_index_entry: u64,
@@ -142,6 +145,7 @@ impl Segment {
             time_index: TimeIndex::new(shared, dir, base),
             txn_index: TransactionIndex::new(shared, dir, base),
             state: Mutex::new(SegmentState::empty(base)),
+            arrival: Mutex::default(),
             truncations: AtomicU64::new(0),
             is_shrinking: AtomicBool::new(false),
             health: Mutex::default(),
@@ -166,6 +170,11 @@ impl Segment {
         let is_indexed = offset_index.is_some() && time_index.is_some();
         let txn_index = TransactionIndex::load(shared, dir, base).context("open the transaction index of", &path)?;
 
+        let arrival = match size_bytes {
+            0 => Arrival::default(),
+            _ => Arrival::at(shared.disk.modified(&path).context("stat", &path)?),
+        };
+
         let state = SegmentState { size_bytes, next_offset, newest: Newest::Unread, ..SegmentState::empty(base) };
         let segment = Self {
             id: shared.verified.next_segment_id(),
@@ -177,6 +186,7 @@ impl Segment {
             time_index: time_index.unwrap_or_else(|| TimeIndex::new(shared, dir, base)),
             txn_index,
             state: Mutex::new(state),
+            arrival: Mutex::new(arrival),
             truncations: AtomicU64::new(0),
             is_shrinking: AtomicBool::new(false),
             health: Mutex::default(),

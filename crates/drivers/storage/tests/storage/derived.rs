@@ -63,7 +63,7 @@ fn retention_job_expires_idle_producers() {
             limits: Default::default(),
         };
         let report = node.execute(job);
-        assert!(matches!(report, Some(DiskReport::RetentionApplied(LOG, Ok(passes))) if passes.is_empty()));
+        assert!(matches!(report, Some(DiskReport::RetentionApplied(LOG, Ok(report))) if report.passes.is_empty()));
     };
     retain(101);
     assert_eq!(ids(&derived), [1, 2, 3]);

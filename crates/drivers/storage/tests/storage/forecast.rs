@@ -147,8 +147,7 @@ fn remote_segments_come_first_and_an_uploaded_one_counts_once() {
     let second_bytes = commit(&node, batch(2, &[20, 20]));
 
     // A timestamp that the local copy lacks shows which of the two counts.
-    let remote =
-        vec![RemoteExtent { offsets: at(0)..at(2), size_bytes: first_bytes, max_timestamp: Timestamp::new(70) }];
+    let remote = vec![RemoteExtent { offsets: at(0)..at(2), size_bytes: first_bytes, ages_from: Timestamp::new(70) }];
     let forecasts = forecast(&node, ForecastQuery { remote, uploaded_end: at(2), ..query([0, 3], 100) });
     assert_eq!(Vec::from_iter(forecasts.iter().map(earliest_ms)), [570, 570]);
     assert_eq!(forecasts[0].deletion.unwrap().by_size.unwrap().remaining_bytes, 5000 - second_bytes);

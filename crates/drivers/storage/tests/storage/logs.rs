@@ -266,7 +266,7 @@ fn retention_stays_within_its_limits(harness: &Harness) {
     node.update_high_watermark(LOG, at(end));
     let start_within = |limit: i64| {
         let limits = RetentionLimits { log_start_offset: at(limit), ..RetentionLimits::default() };
-        let removed = node.apply_retention_within(LOG, Timestamp::new(1_000_000), limits).unwrap();
+        let removed = node.apply_retention_within(LOG, Timestamp::new(1_000_000), limits).unwrap().passes;
         removed.last().map(|pass| pass.log_start_offset.get())
     };
     assert_eq!(start_within(0), None);
@@ -445,6 +445,13 @@ fn a_stray_is_inspected_and_deleted_in_parts(harness: &Harness) {
     node.delete_stray(stray.id, StrayPart::EarlierSegments);
     let rest = node.inspect_stray(stray.id).unwrap();
     assert_eq!((rest.last_batch, rest.last_segment_start), (stray.last_batch, None));
+    assert!(node.stray_usage()[0].size_bytes < size_bytes);
+
+    // The start falls into the only batch.
+    let size_bytes = node.stray_usage()[0].size_bytes;
+    node.delete_stray(stray.id, StrayPart::Below(at(end - 1)));
+    let last_batch = node.inspect_stray(stray.id).unwrap().last_batch.unwrap();
+    assert_eq!((last_batch.record_count, last_batch.next_offset()), (1, at(end)));
     assert!(node.stray_usage()[0].size_bytes < size_bytes);
 
     node.delete_stray(stray.id, StrayPart::All);

@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used, reason = "test helpers may panic")]
 
+mod arrival;
 mod backup;
 mod case_insensitive;
 mod clean;

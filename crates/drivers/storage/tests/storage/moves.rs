@@ -328,7 +328,7 @@ fn a_moved_log_keeps_its_omissions_and_the_checksums_of_its_transaction_indexes(
     let state = node.open(0).unwrap();
     let epoch = state.derived.epochs().latest().unwrap().get();
     let batches = vec![batch_of(state.log_end_offset.get(), epoch, &[1], BatchBuilder::new())];
-    node.manager.append(&LogWrite { log: LOG, batches, now: Timestamp::new(0), source }).unwrap();
+    node.manager.append(&LogWrite { source, ..LogWrite::new(LOG, batches, Timestamp::new(0)) }).unwrap();
     let contents = node.contents();
 
     node.move_to(1);

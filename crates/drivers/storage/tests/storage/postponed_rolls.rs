@@ -117,7 +117,7 @@ fn a_follower_deletes_the_file_whose_records_its_leader_has_expired() {
         node.advance_log_start(LOG, leader_start).unwrap();
 
         let limits = RetentionLimits { log_start_offset: leader_start, ..RetentionLimits::default() };
-        let passes = node.apply_retention_within(LOG, Timestamp::new(second * 1000), limits).unwrap();
+        let passes = node.apply_retention_within(LOG, Timestamp::new(second * 1000), limits).unwrap().passes;
         removed += passes.iter().map(|pass| pass.segments).sum::<u32>();
     }
     assert_eq!(removed, 1);

@@ -115,6 +115,8 @@ pub(super) struct LagFinding {
     consumed_per_second: Option<f64>,
     /// The offsets produced per second during the same period.
     produced_per_second: Option<f64>,
+    /// Whether retention waits for the group.
+    is_held: bool,
 }
 
 impl From<&GroupLag> for GroupRow {
@@ -186,9 +188,16 @@ impl From<&MemberDescription> for GroupMember {
 }
 
 impl From<Finding> for LagFinding {
-    fn from(Finding { verdict, partitions, note, rates, .. }: Finding) -> Self {
+    fn from(Finding { verdict, partitions, note, rates, is_held, .. }: Finding) -> Self {
         let (consumed_per_second, produced_per_second) =
             rates.map(|it| (it.consumed_per_second, it.produced_per_second)).unzip();
-        Self { verdict: verdict.map(Verdict::name), partitions, note, consumed_per_second, produced_per_second }
+        Self {
+            verdict: verdict.map(Verdict::name),
+            partitions,
+            note,
+            consumed_per_second,
+            produced_per_second,
+            is_held,
+        }
     }
 }

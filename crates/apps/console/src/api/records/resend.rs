@@ -3,12 +3,9 @@
 use std::time::Duration;
 
 use ottla_client::ConsumerRecord;
-use ottla_operations::age_ms;
 use ottla_operations::changes::{NewRecord, RecordSend};
-use ottla_operations::cleanup_policy::{max_timestamp_age, read_configs};
 use ottla_operations::plan::Approved;
 use ottla_operations::records::{DataFormat, Doubts, Formats, Order, Origin, Query, Scan, Step};
-use ottla_operations::units::format_duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -39,8 +36,7 @@ pub(super) struct ResendRecords {
     /// Sends each record to the partition with its original number, instead of the one that its key determines.
     #[serde(default)]
     keep_partitions: bool,
-    /// Keeps the timestamps, instead of using the current time. Retention may then delete the records sooner.
-    /// The request fails if that would happen at once.
+    /// Keeps the timestamps, instead of using the current time.
     #[serde(default)]
     keep_timestamps: bool,
 }
@@ -105,10 +101,6 @@ impl Change for ResendRecords {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.to)));
         }
 
-        if self.keep_timestamps {
-            self.check_retention(user, &records).await?;
-        }
-
         let Doubts { undecided_records, absent_fields } = doubts;
         let tombstones = records.iter().filter(|it| it.value.is_none()).count();
         let preview = Resent { records: records.len(), tombstones, undecided_records, absent_fields };
@@ -136,24 +128,6 @@ impl ResendRecords {
         let origin = Origin::Ranges(self.ranges.iter().map(|it| (it.partition, it.start.0..it.end.0)).collect());
         // Sending the oldest first preserves the order of each key's records.
         self.selection.query(self.topic.clone(), origin, Order::OldestFirst, self.formats.clone())
-    }
-
-    /// Fails if the target topic is known to delete one of the records at once, because of its timestamp.
-    async fn check_retention(&self, user: &User, records: &[ConsumerRecord]) -> Result<()> {
-        let configs = read_configs(user.admin(), &self.to).await;
-        let Some(max_age) = configs.as_deref().and_then(max_timestamp_age) else { return Ok(()) };
-
-        let is_expired = |record: &ConsumerRecord| {
-            record.timestamp.get() >= 0 && Duration::from_millis(age_ms(record.timestamp)) > max_age
-        };
-        if !records.iter().any(is_expired) {
-            return Ok(());
-        }
-
-        let max_age = format_duration(max_age);
-        let message =
-            format!("topic {} keeps records for {max_age}, so it would delete some of these at once", self.to);
-        Err(ApiError::invalid(message).hint("do not keep the timestamps, or first raise the topic's retention.ms"))
     }
 
     fn copy(&self, stored: ConsumerRecord) -> NewRecord {

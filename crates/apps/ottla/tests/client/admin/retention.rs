@@ -9,6 +9,11 @@ use crate::testkit::{Cluster, exit};
 const HOUR_MS: i64 = 3_600_000;
 
 impl Cluster {
+    /// Starts a cluster in which a test can make records old, by backdating them.
+    fn ageing_by_timestamps() -> Self {
+        Self::own_with(1, &["ottla.defaults=kafka"])
+    }
+
     fn retention(&self, topic: &str) -> Value {
         self.items(&format!("topic describe {topic}"))[0]["retention"].take()
     }
@@ -16,7 +21,7 @@ impl Cluster {
 
 #[tokio::test]
 async fn the_next_deletion_follows_the_segments_and_not_the_current_config() {
-    let cluster = Cluster::own(1);
+    let cluster = Cluster::ageing_by_timestamps();
     let topic = cluster.topic_with("-p 2 -c retention.ms=1h -c segment.ms=1d");
     let now_ms = now_ms();
     cluster.append(&topic, 0, [now_ms - 3 * HOUR_MS, now_ms - 1000]).await;
@@ -32,12 +37,12 @@ async fn the_next_deletion_follows_the_segments_and_not_the_current_config() {
     assert_eq!(retention["next_deletion_by_ms"], now_ms - 1000 + HOUR_MS);
 
     let text = cluster.run(&format!("topic describe {topic}")).success();
-    assert!(text.contains("expired 2h ago, but brokers delete only whole segments"), "{text}");
+    assert!(text.contains("dated 2h before the retention, but brokers delete only whole segments"), "{text}");
 }
 
 #[tokio::test]
 async fn health_warns_a_stopped_group_until_retention_waits_for_it() {
-    let cluster = Cluster::own(1);
+    let cluster = Cluster::ageing_by_timestamps();
     let topic = cluster.topic_with("-p 1 -c retention.ms=3d");
     cluster.append(&topic, 0, [now_ms() - 40 * HOUR_MS; 3]).await;
     for group in ["audit", "billing"] {
@@ -76,6 +81,24 @@ fn a_trim_shows_the_real_size_of_its_records_on_all_replicas() {
     let plan = cluster.run(&format!("topic trim {topic} --before 1 --dry-run")).success();
     assert!(plan.contains("up to 1 of 100 records (about 100.1 KiB)"), "{plan}");
     assert!(plan.contains("This frees about 300.2 KiB on the disks"), "{plan}");
+}
+
+#[tokio::test]
+async fn a_config_change_says_whether_the_default_hold_stays() {
+    let cluster = Cluster::own(1);
+    let topic = cluster.topic_with("-p 1");
+    cluster.append(&topic, 0, [now_ms() - HOUR_MS; 8]).await;
+    cluster.run(&format!("group seek billing --create --offsets {topic}-0=3 --yes")).success();
+    let preview = |values| cluster.run(&format!("config set --topic {topic} {values} --dry-run"));
+
+    let ending = preview("retention.ms=30m");
+    assert!(ending.stderr.contains("no longer waits for unread records"), "{}", ending.stderr);
+    assert!(ending.success().contains("will delete all records"));
+
+    let keeping = preview("retention.ms=30m ottla.retention.hold.active.ms=30d");
+    assert!(!keeping.stderr.contains("no longer waits"), "{}", keeping.stderr);
+    let plan = keeping.success();
+    assert!(plan.contains("up to 3 of 8 records") && plan.contains("keeps up to 5 unread records"), "{plan}");
 }
 
 #[tokio::test]

@@ -86,10 +86,6 @@ fn matches_are_sent_again_byte_for_byte_and_only_within_their_ranges() {
     assert_eq!(console.post("records/resend?dry_run=true", &resend)["result"]["records"], 1);
     assert_eq!(console.post("records/resend?confirm=u", &resend)["result"]["records"], 1);
 
-    console.post("topics/create", &json!({ "name": "brief", "partitions": 1, "configs": { "retention.ms": "1" } }));
-    let expired = json!({ "topic": "t", "ranges": ranges, "to": "brief", "keep_timestamps": true });
-    assert_eq!(console.rejection("records/resend?confirm=brief", &expired), "invalid");
-
     let mut original = console.get("record?topic=t&partition=0&offset=1");
     assert_eq!([&original["key"]["text"], &original["headers"][0]["value"]], [&json!("7"), &json!(null)]);
     original["offset"] = "0".into();

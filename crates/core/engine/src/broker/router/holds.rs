@@ -1,5 +1,6 @@
 //! Routes the inputs of held retention.
 
+use ottla_extension::hold::Hold;
 use ottla_protocol::ids::LogId;
 use ottla_protocol::messages::ResponseBody;
 use ottla_storage_api::log::LogDirUsage;
@@ -27,8 +28,7 @@ impl Broker {
         let suspended = self.retention.holds.on_measured(directories, &self.log_dirs, is_uploading, replicas, cx);
         apply_to_all(&suspended, replicas, cx);
 
-        // Health needs the current size of the held records to warn in time.
-        if self.retention.holds.is_space_scarce() {
+        if self.retention.holds.is_query_due() {
             let released = self.retention.holds.query(replicas, cx);
             apply_to_all(&released, replicas, cx);
         }
@@ -36,8 +36,8 @@ impl Broker {
 
     /// Checks the disk of a replica whose config has changed, so that health says at once if a new hold cannot apply.
     pub(super) fn check_new_hold(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if let Some(replica) = self.shared.replicas.get(log).filter(|replica| replica.config.hold.is_some()) {
-            self.retention.holds.track(replica);
+        self.retention.holds.visit(log, &mut self.shared.replicas, &self.log_dirs);
+        if self.shared.replicas.get(log).and_then(|replica| replica.config.hold()).is_some_and(Hold::has_list) {
             self.retention.holds.measure(cx);
         }
     }

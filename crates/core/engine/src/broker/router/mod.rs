@@ -224,7 +224,6 @@ impl Broker {
                 Timer::Markers => self.coordinators.transactions.on_markers_timer(cx),
                 Timer::Verifications => self.verifier.on_timer(cx),
                 Timer::ShareState => self.persister.on_timer(cx),
-                Timer::ShareLag => self.coordinators.groups.on_lag_timer(cx),
                 Timer::Backlogs => self.coordinators.groups.on_backlog_timer(cx),
                 Timer::Register => self.lifecycle.register(&self.log_dirs, &mut self.shared),
                 Timer::Heartbeat => self.maybe_send_heartbeat(cx),

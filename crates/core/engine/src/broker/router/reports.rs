@@ -6,7 +6,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LogId, Offset, Uuid};
 use ottla_protocol::records::{CheckedRecords, ValidationError};
 use ottla_storage_api::log::{
-    AppendReport, DiskJob, DiskReport, FlushReport, LogState, RemovedSegments, StorageError, StorageErrorKind, Ticket,
+    AppendReport, DiskJob, DiskReport, FlushReport, LogState, RetentionReport, StorageError, StorageErrorKind, Ticket,
 };
 
 use super::Broker;
@@ -347,12 +347,16 @@ impl Broker {
     fn on_retention_applied(
         &mut self,
         log: LogId,
-        result: Result<Vec<RemovedSegments>, StorageError>,
+        result: Result<RetentionReport, StorageError>,
         cx: &mut Context<'_>,
     ) {
         self.remote.touch(log);
+        if let (Some(replica), Ok(report)) = (self.shared.replicas.get(log), &result) {
+            self.retention.holds.on_retention_applied(replica, report.is_limited, cx);
+        }
+
         self.with_replica(log, cx, |replica, done, cx| match result {
-            Ok(passes) => {
+            Ok(RetentionReport { passes, .. }) => {
                 for pass in passes {
                     replica.on_segments_removed(pass, done, &mut cx.events);
                 }

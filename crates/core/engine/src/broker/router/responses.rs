@@ -184,12 +184,7 @@ impl Broker {
         self.shares.on_dead_letters_response(call, body, cx);
     }
 
-    /// Handles a leader's response to a query for the lag of share groups, or the request's failure (`None`).
-    pub(crate) fn on_share_lag_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        self.coordinators.groups.on_end_offsets(call, body, cx);
-    }
-
-    /// Handles the response to a query of the group coordinator's checks, or the request's failure (`None`).
+    /// Handles the response to the group coordinator's query for backlogs, or the request's failure (`None`).
     pub(crate) fn on_backlog_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         self.coordinators.groups.on_backlog_response(call, body, cx);
     }

@@ -20,6 +20,7 @@ use crate::coordinators::transaction::TransactionReport;
 use crate::metadata::{Image, is_internal};
 use crate::partitions::fetch::View;
 use crate::partitions::share::SharePartitionStatus;
+use crate::primitives::cluster_clock::ClusterClock;
 use crate::primitives::time::Mono;
 use crate::replica::{LeaderReport, Replica, ReplicaReport};
 
@@ -35,6 +36,21 @@ impl Broker {
     /// Returns when the broker's session expires, unless the controller accepts another heartbeat.
     pub(crate) fn session_deadline(&self, config: &NodeConfig) -> Mono {
         self.heartbeats.last_contact().plus_ms(config.lifecycle.session_timeout_ms)
+    }
+
+    /// Returns the time according to the last controller.
+    pub(crate) const fn cluster_clock(&self) -> ClusterClock {
+        self.heartbeats.cluster_clock()
+    }
+
+    /// Takes that from the node's own controller, so that it stays known once that has resigned.
+    pub(crate) const fn set_cluster_clock(&mut self, clock: ClusterClock, error_ms: Option<i64>) {
+        self.heartbeats.set_cluster_clock(clock, error_ms);
+    }
+
+    /// Returns how far the wall clock was ahead of that at the last heartbeat, if it was wrong.
+    pub(crate) const fn clock_error_ms(&self) -> Option<i64> {
+        self.heartbeats.clock_error_ms()
     }
 
     /// Returns whether the broker is asking the controller to move its leaderships.

@@ -67,8 +67,10 @@ impl Leader {
         let mut events = Vec::<Event>::new();
         let mut cx = Context {
             now,
+            own_now: now,
             config: &self.config,
             image: &self.image,
+            cluster_clock: crate::primitives::cluster_clock::ClusterClock::Own,
             may_be_fenced: false,
             is_truncating_metadata: false,
             effects: &mut Vec::new(),

@@ -13,7 +13,7 @@ use super::holds::Holds;
 use super::log_dirs::LogDirs;
 use crate::context::{Context, Timer};
 use crate::interface::effect::Effect;
-use crate::primitives::time::Mono;
+use crate::primitives::time::{Mono, Now};
 use crate::replica::{Replicas, RetentionBy};
 
 /// The number of replicas that one step visits.
@@ -96,15 +96,12 @@ impl Retention {
     pub(crate) fn on_timer(&mut self, replicas: &mut Replicas, log_dirs: &LogDirs, cx: &mut Context<'_>) {
         let round = self.round.take();
         let remaining = replicas.iter_after(round.map(|round| round.last_visited));
-        let mut slice = Vec::new();
-        for replica in remaining.take(SLICE_REPLICAS) {
-            self.holds.track(replica);
-            slice.push(replica.log);
-        }
+        let slice = Vec::from_iter(remaining.take(SLICE_REPLICAS).map(|replica| replica.log));
 
         // A broker with a full disk may be unable to store the metadata that it needs to reach the leaders.
         let by = if log_dirs.has_full() { RetentionBy::Replica } else { RetentionBy::Leader };
         for log in &slice {
+            self.holds.visit(*log, replicas, log_dirs);
             apply_as(*log, by, replicas, cx);
         }
 
@@ -124,7 +121,7 @@ impl Retention {
 
     /// Finds out what the held replicas may delete.
     fn check_holds(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        self.holds.measure(cx);
+        self.holds.measure_if_needed(cx);
         let released = self.holds.query(replicas, cx);
         apply_to_all(&released, replicas, cx);
     }
@@ -145,9 +142,14 @@ pub(crate) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
 /// Like [`apply_to`]. `by` says whose limits a follower applies.
 pub(crate) fn apply_as(log: LogId, by: RetentionBy, replicas: &mut Replicas, cx: &mut Context<'_>) {
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
+
+    // With a full disk, the broker may never get to compare its clock.
+    let now = if by == RetentionBy::Replica { Some(cx.best_now()) } else { cx.checked_now() };
+
     // A log that has never had a record has neither segments to delete nor producers to expire.
-    if replica.next_offset() > Offset::ZERO {
-        let now = cx.now.wall;
+    if replica.next_offset() > Offset::ZERO
+        && let Some(Now { wall: now, .. }) = now
+    {
         let producer_expiration = producer_expiration(replicas, cx);
         let limits = replica.retention_limits(by, cx.now.mono);
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_expiration, limits }));

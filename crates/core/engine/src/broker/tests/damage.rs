@@ -197,7 +197,7 @@ fn leader_deletes_damaged_records_only_if_every_follower_has_deleted_them() {
         }
         f.respond_to_repair(Err(ErrorCode::OffsetOutOfRange));
         f.respond_to_repair(Err(ErrorCode::OffsetOutOfRange));
-        let start = |job: &DiskJob| if let DiskJob::AdvanceLogStart(_, to) = job { Some(to.get()) } else { None };
+        let start = |job: &DiskJob| if let DiskJob::AdvanceLogStart(_, to, _) = job { Some(to.get()) } else { None };
         assert_eq!(f.cluster.node.jobs.iter().find_map(start), expected);
     }
 }

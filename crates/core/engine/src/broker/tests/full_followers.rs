@@ -51,7 +51,7 @@ fn withdrawn_follower_deletes_the_records_that_its_leader_has_deleted() {
         f.respond_to_list_offsets(&call, log_start_offset);
         assert!(f.has_job(|job| matches!(
             (job, log_start_offset),
-            (DiskJob::AdvanceLogStart(_, to), 7) | (DiskJob::TruncateFully(_, to), 25) if to.get() == log_start_offset
+            (DiskJob::AdvanceLogStart(_, to, _), 7) | (DiskJob::TruncateFully(_, to), 25) if to.get() == log_start_offset
         )));
     }
 }

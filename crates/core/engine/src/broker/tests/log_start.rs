@@ -30,7 +30,7 @@ impl Fixture {
     }
 
     fn has_advanced_start_to(&mut self, offset: i64) -> bool {
-        self.has_job(|job| matches!(job, DiskJob::AdvanceLogStart(_, to) if to.get() == offset))
+        self.has_job(|job| matches!(job, DiskJob::AdvanceLogStart(_, to, _) if to.get() == offset))
     }
 
     /// Sends an incremental fetch response without any changes.
@@ -179,7 +179,8 @@ fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
 
 #[test]
 fn a_follower_applies_retention_only_up_to_its_leaders_log_start_offset_until_it_is_elected() {
-    let mut f = Fixture::unopened(&[2, 1], &[("log.retention.check.interval.ms", "1000")]);
+    let settings = [("log.retention.check.interval.ms", "1000"), ("log.retention.hours", "1")];
+    let mut f = Fixture::unopened(&[2, 1], &settings);
     f.opened();
     let may_expire = |f: &mut Fixture, end: i64| {
         f.has_job(|job| matches!(job, DiskJob::ApplyRetention { limits, .. } if limits.log_start_offset.get() == end))

@@ -110,6 +110,27 @@ fn records_that_the_partition_has_lost_are_kept() {
     }
 }
 
+#[test]
+fn a_kept_stray_is_trimmed_with_its_partition() {
+    let mut f = Fixture::with_stray();
+    f.respond_with_epoch_end(EPOCH, 9);
+    f.respond_with_batch(Err(ErrorCode::OffsetOutOfRange));
+
+    for (start, deleted) in
+        [(0, None), (7, Some(StrayPart::Below(Offset::new(7)))), (7, None), (10, Some(StrayPart::All))]
+    {
+        for _ in 0..4 {
+            f.cluster.send_heartbeat(3);
+            f.await_next_round();
+        }
+
+        f.cluster.node.jobs.clear();
+        let call = f.stray_call().expect("a query of the start");
+        f.respond_to_list_offsets(&call, start);
+        assert_eq!(f.deleted_part(), deleted, "from {start}");
+    }
+}
+
 /// After a loss of metadata, other records can have the same offsets and the same leader epoch.
 #[test]
 fn a_stray_from_another_history_is_kept() {

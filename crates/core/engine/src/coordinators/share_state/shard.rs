@@ -314,7 +314,7 @@ impl SharePartitions<'_> {
         }
 
         for (SharePartitionKey { group, log }, entry) in self.state.entries.iter() {
-            let topic = survey.held_for(group, log.topic_id);
+            let topic = survey.topic(log.topic_id).filter(|topic| topic.hold.lists(group));
             if topic.is_some_and(|topic| topic.partitions.contains(&log.partition)) {
                 let header = entry.committed.as_ref().map(|state| state.header);
                 survey.add(*log, group, header.and_then(|header| Some((header.start_offset?, header.known_loss))));

@@ -345,7 +345,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         }
         DiskJob::Delete(log) => DiskReport::Deleted(log, Ok(())),
         DiskJob::LoadRecords { log, .. } => DiskReport::RecordsLoaded(log, Ok(Bytes::new())),
-        DiskJob::ApplyRetention { log, .. } => DiskReport::RetentionApplied(log, Ok(Vec::new())),
+        DiskJob::ApplyRetention { log, .. } => DiskReport::RetentionApplied(log, Ok(Default::default())),
         DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, Ok(CleanReport::default())),
         DiskJob::Append(write) => DiskReport::Appended(write.log, Ok(appended(&write))),
         DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, Ok(FlushReport { up_to })),

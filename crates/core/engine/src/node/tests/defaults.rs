@@ -12,7 +12,7 @@ use ottla_protocol::messages::{DescribeConfigsRequest, MetadataRecord, MetadataR
 
 use super::driver::{TestNode, batch};
 use super::produce;
-use crate::config::{Source, broker};
+use crate::config::{Source, broker, topic};
 use crate::metadata::{Image, layers};
 
 const KAFKA: (&str, &str) = ("ottla.defaults", "kafka");
@@ -21,9 +21,13 @@ const INTERVAL: &str = "ottla.backup.interval.ms";
 const TIERED: (&str, &str) = ("remote.storage.enable", "true");
 const HOUR_MS: i64 = 3_600_000;
 
-/// Returns the value and the source of a broker property or a group config.
+/// Returns the value and the source of a broker property, of a config of the topic `orders`, or of a group config.
 fn describe(m: &mut TestNode, name: &str) -> (String, i8) {
-    let (resource_type, resource_name) = if broker::find(name).is_some() { (4, "1") } else { (32, "workers") };
+    let (resource_type, resource_name) = match (broker::find(name), topic::find(name)) {
+        (Some(_), _) => (4, "1"),
+        (None, Some(_)) => (2, "orders"),
+        (None, None) => (32, "workers"),
+    };
     let resource = DescribeConfigsResource {
         resource_type,
         resource_name: resource_name.into(),
@@ -44,6 +48,7 @@ fn restart_with(m: &mut TestNode, properties: &[(&str, &str)]) {
 #[test]
 fn one_property_gives_every_default_of_kafka() {
     let mut m = TestNode::with(&[KAFKA, STORE]);
+    m.create_topic("orders", 1, &[]);
     for difference in DIFFERENCES {
         assert_eq!(describe(&mut m, difference.key.name).0, difference.kafka, "{}", difference.key.name);
         assert!(difference.derived.is_some() || difference.key.default != Some(difference.kafka));
@@ -129,6 +134,14 @@ fn a_deleted_topic_does_not_fail_the_metadata_of_the_others_for_an_old_client() 
     assert_eq!(codes(6, &["customers", "orders"]), [0]);
     assert_eq!(codes(6, &["customers"]), [3]);
     assert_eq!(codes(12, &["customers", "orders"]), [3, 0]);
+}
+
+#[test]
+fn a_name_that_would_prevent_the_restore_of_a_deleted_topic_is_reserved_too() {
+    let mut m = TestNode::new();
+    m.create_topic("eu.orders", 1, &[]);
+    m.delete_topic("eu.orders");
+    assert!(!is_auto_created(&mut m, "eu_orders"));
 }
 
 #[test]

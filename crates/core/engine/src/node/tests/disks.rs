@@ -9,7 +9,8 @@ use ottla_extension::forecast::Forecast;
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage_api::log::{
     AppendReport, CleanReport, DiskJob, DiskReport, FlushScope, LogClean, LogDirUsage, LogOpen, LogSearch, LogState,
-    LogWrite, RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
+    LogWrite, RemovalReason, RemovedSegments, RetentionReport, ScannedLog, ScrubReport, StartupScan, StorageError,
+    StorageErrorKind,
 };
 
 use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
@@ -20,6 +21,8 @@ pub(super) struct Disks {
     pub(super) logs: OrdMap<LogId, Disk>,
     /// Whether appends, snapshots and log creation fail with a full disk.
     pub(super) is_full: bool,
+    /// Whether each retention job reports expired records that it may not delete.
+    pub(super) has_expired_records: bool,
     /// The free space of the volume of 1,000 bytes while it is not full, if that is known.
     pub(super) usable_bytes: Option<u64>,
     /// Logs that reject appends until they are reopened.
@@ -58,7 +61,7 @@ impl Disks {
             DiskJob::FindOffset(ticket, LogSearch { log, query, upper, .. }) => {
                 DiskReport::OffsetFound(ticket, self.log(log).map(|log| log.find(query, upper)))
             }
-            DiskJob::AdvanceLogStart(log, to) => {
+            DiskJob::AdvanceLogStart(log, to, _) => {
                 let moved = self.log(log).map(|log| {
                     log.log_start = log.log_start.max(to);
                     log.derived.update_epochs(|epochs| epochs.truncate_start(log.log_start));
@@ -67,6 +70,7 @@ impl Disks {
                 DiskReport::LogStartAdvanced(log, moved)
             }
             DiskJob::ApplyRetention { log, now, producer_expiration, .. } => {
+                let is_limited = self.has_expired_records;
                 let removed = self.log(log).map(|log| {
                     log.derived.expire_producers(None, now, producer_expiration);
                     let reason = RemovalReason::LogStart;
@@ -80,7 +84,7 @@ impl Disks {
                         log_start_offset,
                         local_log_start_offset: log_start_offset,
                     };
-                    Vec::from_iter((segments > 0).then_some(removal))
+                    RetentionReport { passes: Vec::from_iter((segments > 0).then_some(removal)), is_limited }
                 });
                 DiskReport::RetentionApplied(log, removed)
             }

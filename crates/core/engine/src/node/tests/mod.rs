@@ -17,6 +17,7 @@ mod group_memory;
 mod group_monitoring;
 mod group_writes;
 mod groups;
+mod holds;
 mod lifecycle;
 mod many_partitions;
 mod model;

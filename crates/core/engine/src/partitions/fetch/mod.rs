@@ -356,6 +356,7 @@ impl Fetches {
         }
 
         fetch.conclude(&mut self.sessions, View::of(replicas, cx), cx.now.mono);
-        cx.complete_with(id, move || Response::Body(Box::new(fetch.into_response().into())));
+        let now = cx.now.wall;
+        cx.complete_with(id, move || Response::Body(Box::new(fetch.into_response(now).into())));
     }
 }

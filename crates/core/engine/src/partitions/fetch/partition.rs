@@ -110,6 +110,8 @@ pub(super) struct PartitionLookup {
     pub(super) high_watermark: Offset,
     pub(super) last_stable_offset: Offset,
     pub(super) log_start_offset: Offset,
+    /// See [`Replica::erased_below`](crate::replica::Replica::erased_below).
+    pub(super) erased_below: Offset,
     /// If set, the response carries this instead of records.
     pub(super) redirect: Option<Redirect>,
 }

@@ -214,6 +214,7 @@ impl FetchRequester {
             high_watermark: replica.high_watermark(),
             last_stable_offset: replica.last_stable_offset(),
             log_start_offset: replica.log_start_offset(),
+            erased_below: replica.erased_below(),
             redirect,
         })
     }

@@ -3,14 +3,15 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_extension::tags::OMISSIONS_TAG;
+use ottla_extension::tags::{ARRIVAL_TAG, ERASED_BELOW_TAG, OMISSIONS_TAG};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::LogId;
+use ottla_protocol::ids::{LogId, Timestamp};
 use ottla_protocol::messages::FetchResponse;
 use ottla_protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
 };
 use ottla_protocol::records::Records;
+use ottla_protocol::wire::UnknownTags;
 use ottla_storage_api::log::ReadSlice;
 
 use super::idle::idle_log;
@@ -28,6 +29,8 @@ use crate::primitives::time::Mono;
 
 /// The first version that returns the current leader's endpoint (KIP-951).
 const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
+/// A follower dates younger records by its own clock, so that ordinary replication carries no arrival.
+const NEW_RECORDS_MS: i64 = 1_000;
 
 impl Fetch {
     /// Does the part of responding that needs the broker's state: updates the session, and looks up the leaders to
@@ -54,14 +57,12 @@ impl Fetch {
     }
 
     /// Builds the response of a request that has [concluded](Self::conclude).
-    pub(super) fn into_response(mut self) -> FetchResponse {
+    pub(super) fn into_response(mut self, now: Timestamp) -> FetchResponse {
         let mut response = FetchResponse { session_id: self.session.id(), ..Default::default() };
         for slot in self.slots.iter_mut().filter(|slot| !slot.is_omitted) {
             let mut data = partition_data(slot, self.requester.isolation);
-            if self.requester.follower.is_some()
-                && let Some(omissions) = slot.read.as_ref().and_then(|read| read.omissions)
-            {
-                OMISSIONS_TAG.write(&omissions, &mut data.unknown_tagged_fields);
+            if self.requester.follower.is_some() {
+                add_for_follower(slot, now, &mut data.unknown_tagged_fields);
             }
 
             if let Some(hint) = slot.leader.take() {
@@ -95,6 +96,26 @@ impl Fetch {
                 wait_us,
             });
         }
+    }
+}
+
+/// Adds what a follower needs besides the records, so that its log keeps and deletes them as this one does.
+fn add_for_follower(slot: &Slot, now: Timestamp, fields: &mut UnknownTags) {
+    if let Some(omissions) = slot.read.as_ref().and_then(|read| read.omissions) {
+        OMISSIONS_TAG.write(&omissions, fields);
+    }
+
+    if let Ok(found) = &slot.lookup
+        && found.erased_below < found.log_start_offset
+        && slot.request.log_start_offset < found.log_start_offset.get()
+    {
+        ERASED_BELOW_TAG.write(&found.erased_below, fields);
+    }
+
+    if let Some(arrived_at) = slot.read.as_ref().and_then(|read| read.arrived_at)
+        && now.get().saturating_sub(arrived_at.get()) > NEW_RECORDS_MS
+    {
+        ARRIVAL_TAG.write(&arrived_at, fields);
     }
 }
 

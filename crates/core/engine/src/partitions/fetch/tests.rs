@@ -72,6 +72,7 @@ fn serve(slot: &mut Slot, has_records: bool) {
         high_watermark: end,
         last_stable_offset: end,
         log_start_offset: Offset::ZERO,
+        erased_below: Offset::ZERO,
         redirect: None,
     });
     slot.read = has_records.then(|| ReadSlice::new(Records::Memory(Bytes::from_static(b"batch")), end, None));

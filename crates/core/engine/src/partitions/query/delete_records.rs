@@ -10,6 +10,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_extension::mirror::Access;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::delete_records_request::DeleteRecordsPartition;
@@ -184,6 +185,11 @@ fn plan_deletion(
     if to > high_watermark {
         return Err(ErrorCode::OffsetOutOfRange);
     }
+
+    // The groups that have moved to a readable copy are unknown to its source, whose retention the mirror passes on.
+    let is_retention = cx.image.configs.access(topic) == Some(Access::Readable);
+    let held_from = if is_retention { replica.held_from(cx.now.mono) } else { None };
+    let to = held_from.map_or(to, |held_from| held_from.min(to));
     if to <= low_watermark {
         return Ok(Action::Done(low_watermark));
     }

@@ -34,6 +34,7 @@ pub(super) struct PendingForecast {
     index: ResponseIndex,
     /// One for each position.
     waits_for: Vec<WaitsFor>,
+    max_idle_ms: Option<u64>,
 }
 
 impl Forecasts {
@@ -50,7 +51,8 @@ impl Forecasts {
         let Some(query) = replica.forecast_query(offsets, request.counts_bytes, now) else { return };
         let waits_for = request.positions.iter().map(|position| replica.retention_waits_for(position.group)).collect();
         self.queries.push(query);
-        self.partitions.push(PendingForecast { index, waits_for });
+        let max_idle_ms = replica.active_hold().and_then(|hold| hold.max_idle_ms);
+        self.partitions.push(PendingForecast { index, waits_for, max_idle_ms });
     }
 }
 
@@ -81,6 +83,7 @@ impl Queries {
                 let Ok(mut forecasts) = result else { continue };
                 for (forecast, waits_for) in forecasts.iter_mut().zip(pending.waits_for) {
                     forecast.waits_for = waits_for;
+                    forecast.max_idle_ms = pending.max_idle_ms;
                 }
 
                 let (topic, partition) = pending.index;

@@ -101,7 +101,7 @@ impl Queries {
                     None => continue,
                 };
                 if let Ok(replica) = replica {
-                    forecasts.add((topic_index, index), &partition.unknown_tagged_fields, replica, cx.now);
+                    forecasts.add((topic_index, index), &partition.unknown_tagged_fields, replica, cx.best_now());
                 }
                 let found = replica.and_then(|replica| options.find(replica, &partition));
 

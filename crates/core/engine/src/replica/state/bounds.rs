@@ -6,13 +6,15 @@
 //! 3. **Only committed records are deleted**, so a proposal waits for the high watermark.
 //! 4. **Only the storage's reports change the bounds.** Clients and other replicas never see a pending proposal.
 //! 5. **Only a truncation lowers the bounds.** It also limits the proposals to the records that remain.
-//! 6. **The local start passes only records that are deleted or in remote storage.**
+//! 6. **Only a deletion that someone has asked for is erased.** Replicas roll at different offsets, so erasing what the
+//!    leader's retention has deleted would make a follower copy a segment each time.
+//! 7. **The local start passes only records that are deleted or in remote storage.**
 
 #[cfg(test)]
 mod tests;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_storage_api::log::{EpochCache, RetentionLimits};
+use ottla_storage_api::log::{DeletionCause, EpochCache, RetentionLimits};
 
 /// The source of a proposal to advance the log start offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,8 +27,10 @@ pub(crate) enum Proposer {
     Pruning,
     /// A repair, which has found that all live followers have deleted the damaged records.
     Repair,
-    /// The leader, whose own log starts at the offset.
+    /// The leader, which has deleted the records for any reason but retention, or does not say why.
     Leader,
+    /// The leader, whose retention has deleted the records.
+    LeaderRetention,
     /// Tiering: the records were only remote, and have been deleted there, or tiering has been turned off.
     Tiering,
 }
@@ -76,6 +80,9 @@ pub(crate) struct LogBounds {
     epoch_before_start: Option<LeaderEpoch>,
     /// The log start offset once all accepted proposals are applied.
     target: Offset,
+    /// The end of the deletions that were not caused by retention. It is not stored, so it includes all from before the
+    /// log was opened.
+    erased_below: Offset,
     /// Whether a job is saving a new start. The proposals that arrive meanwhile share the next job.
     is_saving: bool,
 }
@@ -96,18 +103,35 @@ impl LogBounds {
         self.epoch_before_start
     }
 
+    pub(crate) const fn erased_below(&self) -> Offset {
+        self.erased_below
+    }
+
+    /// Returns why the records from the start on are about to be deleted.
+    pub(crate) fn pending_cause(&self) -> DeletionCause {
+        if self.erased_below > self.start { DeletionCause::Trim } else { DeletionCause::Retention }
+    }
+
     /// Accepts a proposal to delete the records below `to`, unless it was made for the other role.
     pub(crate) fn propose(&mut self, by: Proposer, to: Offset, conditions: Conditions) {
         let is_entitled = match by {
             Proposer::DeleteRecords | Proposer::RemoteRetention | Proposer::Pruning | Proposer::Repair => {
                 conditions.is_leader
             }
-            Proposer::Leader => !conditions.is_leader,
+            Proposer::Leader | Proposer::LeaderRetention => !conditions.is_leader,
             Proposer::Tiering => true,
         };
 
-        if is_entitled {
-            self.target = self.target.max(to.min(conditions.next_offset));
+        if !is_entitled {
+            return;
+        }
+
+        let to = to.min(conditions.next_offset);
+        self.target = self.target.max(to);
+
+        let is_retention = matches!(by, Proposer::RemoteRetention | Proposer::LeaderRetention);
+        if to > self.start && !is_retention {
+            self.erased_below = self.erased_below.max(to);
         }
     }
 
@@ -164,6 +188,7 @@ impl LogBounds {
                 self.local_start = local_start;
                 // The target also restores a start that a follower has lowered to accept the batch around it.
                 self.target = self.target.min(next_offset);
+                self.erased_below = self.erased_below.min(next_offset).max(start);
             }
             BoundsReport::Saved { start } => {
                 self.start = self.start.max(start);

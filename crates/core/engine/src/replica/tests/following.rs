@@ -48,7 +48,13 @@ fn log_of(epochs: &[i32]) -> LogState {
 
 impl Harness {
     fn take(&mut self, bytes: &Bytes) -> Result<(), alloc::string::String> {
-        self.replica.append_fetched(bytes, Source::Undescribed { high_watermark: Offset::ZERO }, NOW, &mut self.effects)
+        self.replica.append_fetched(
+            bytes,
+            Source::Undescribed { high_watermark: Offset::ZERO },
+            None,
+            NOW,
+            &mut self.effects,
+        )
     }
 
     /// Takes the requested appends, as the base offset and bytes of each batch.

@@ -44,6 +44,10 @@ impl Disk for HangingDisk {
         self.inner.modified(path)
     }
 
+    fn set_modified(&self, path: &Path, time: Timestamp) -> io::Result<()> {
+        self.inner.set_modified(path, time)
+    }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         self.inner.rename(from, to)
     }

@@ -66,7 +66,8 @@ pub(super) const METRICS: &[Metric] = &[
     .labels(&["group"]),
     gauge(
         "ottla_group_lag_max_seconds",
-        "Largest ottla_group_lag_seconds of a group. It is 0 only if the group is known to have caught up",
+        "Largest ottla_group_lag_seconds of a group, in the topics where it was active within 30 days. It is 0 only if \
+         the group is known to have caught up there",
         |s, out| by_group(s, out, max_age),
     )
     .labels(&["group"]),
@@ -110,8 +111,9 @@ fn age(lag: &PartitionLag) -> Option<Duration> {
 
 /// An unknown age does not hide an old record in another partition from an alert.
 fn max_age(lags: &[PartitionLag]) -> Option<Duration> {
-    let max = lags.iter().filter_map(age).max().unwrap_or_default();
-    let is_known = lags.iter().all(|lag| lag.age_ms.is_some());
+    let mut consumed = lags.iter().filter(|lag| !lag.is_abandoned());
+    let max = consumed.clone().filter_map(age).max().unwrap_or_default();
+    let is_known = consumed.all(|lag| lag.age_ms.is_some());
     (is_known || !max.is_zero()).then_some(max)
 }
 

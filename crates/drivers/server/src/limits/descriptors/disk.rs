@@ -85,6 +85,10 @@ impl Disk for RetryingDisk {
         self.disk.modified(path)
     }
 
+    fn set_modified(&self, path: &Path, time: Timestamp) -> io::Result<()> {
+        self.disk.set_modified(path, time)
+    }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         self.disk.rename(from, to)
     }

@@ -53,6 +53,9 @@ impl Cluster {
         } else if name == COMPACTED {
             configs.extend([("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
             configs.push(("delete.retention.ms", *random.pick(&["0", "1000"])));
+        } else if random.chance(1, 2) {
+            // Only the hold keeps these records, in the cluster, in its backup and after a restore.
+            configs.extend([("retention.ms", "1"), ("ottla.retention.hold.groups", "absent")]);
         }
 
         let topic = PlannedTopic {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use ottla_protocol::ids::{LogId, Offset, Timestamp};
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Record, RecordIter, Records};
 use ottla_storage_api::log::{
-    AppendReport, CleanupPolicy, DiskJob, DiskReport, FlushReport, LogConfig, LogState, LogWrite, PendingBatch,
-    ProducerExpiration, ReadSlice, StorageError, StorageErrorKind,
+    AppendReport, DiskJob, DiskReport, FlushReport, LogState, LogWrite, PendingBatch, ProducerExpiration, ReadSlice,
+    StorageError, StorageErrorKind,
 };
 
 use super::super::{InjectedBug, PlannedTopic};
@@ -35,9 +35,10 @@ impl Machine {
                 Some(Some(DiskReport::Deleted(*log, Ok(()))))
             }
             (InjectedBug::RecreatedTopicInheritsLog, DiskJob::MarkStray(_)) => Some(None),
-            (InjectedBug::RetentionIgnoresPolicy, DiskJob::Open(open)) => {
-                let cleanup_policy = CleanupPolicy { delete: true, ..open.config.cleanup_policy };
-                open.config = Arc::new(LogConfig { cleanup_policy, ..LogConfig::clone(&open.config) });
+            (InjectedBug::RetentionIgnoresPolicy, DiskJob::Open(open)) if open.config.cleanup_policy.compact => {
+                let config = Arc::make_mut(&mut open.config);
+                config.cleanup_policy.delete = true;
+                config.retention_ms.get_or_insert(1_000);
                 None
             }
             (InjectedBug::KeysCollide, DiskJob::Append(write)) if write.log != LogId::METADATA => {
@@ -63,7 +64,7 @@ impl Machine {
                 Some(Some(DiskReport::Repaired(repair.log, Ok(0))))
             }
             (InjectedBug::ScrubIsSkipped, DiskJob::Scrub(_)) => Some(None),
-            (InjectedBug::LogStartIsForgotten, DiskJob::AdvanceLogStart(log, to)) => {
+            (InjectedBug::LogStartIsForgotten, DiskJob::AdvanceLogStart(log, to, _)) => {
                 Some(Some(DiskReport::LogStartAdvanced(*log, Ok(*to))))
             }
             (InjectedBug::HoldIsIgnored, DiskJob::ApplyRetention { limits, .. }) => {

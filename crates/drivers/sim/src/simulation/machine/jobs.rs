@@ -157,8 +157,8 @@ impl Machine {
                     opened.start = *start;
                 }
             }
-            (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
-                if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
+            (_, DiskReport::RetentionApplied(log, Ok(report))) => {
+                if let Some((opened, pass)) = process.opened.get_mut(log).zip(report.passes.last()) {
                     if pass.log_start_offset > opened.start {
                         let start_offset = pass.log_start_offset.get();
                         self.expirations.push(Expiration { log: *log, start_offset, at: now });

@@ -40,7 +40,7 @@ impl LogAliases {
             DiskJob::Flush(log, _)
             | DiskJob::LoadRecords { log, .. }
             | DiskJob::FindOffset(_, LogSearch { log, .. })
-            | DiskJob::AdvanceLogStart(log, _)
+            | DiskJob::AdvanceLogStart(log, ..)
             | DiskJob::Truncate(log, _)
             | DiskJob::TruncateFully(log, _)
             | DiskJob::UpdateHighWatermark(log, _)

@@ -99,6 +99,17 @@ impl Log {
 }
 
 impl Mirroring {
+    /// Neither side may have deleted a record of the topics whose policy keeps everything.
+    pub(super) fn check_retention(&self) -> Checked {
+        for (cluster, topic) in [SOURCE, DESTINATION].into_iter().flat_map(|at| [(at, INPUT), (at, OUTPUT)]) {
+            if let Some(start @ 1..) = self.read_log(cluster, topic, 0).map(|log| log.offsets.start) {
+                let detail = format_args!("{topic} starts at offset {start} in cluster {cluster}");
+                return Err(self.testbed.anomaly("held-record-deleted", detail));
+            }
+        }
+        Ok(())
+    }
+
     /// After a planned promotion, an application must see no difference.
     pub(super) fn check_equality(&mut self) -> Checked {
         for (topic, index) in all_partitions() {

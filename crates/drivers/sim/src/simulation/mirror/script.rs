@@ -7,8 +7,8 @@ use ottla_mirror::{Error, Phase, Problem, Status};
 use ottla_storage::CrashKind;
 
 use super::super::{Anomaly, ScheduledEvent};
-use super::testbed::TaskId;
-use super::workload::{Application, COMPACTED, MAX_PARTITIONS, TOPICS, TRIMMED};
+use super::testbed::{TaskId, WRONG_CLOCK_MS};
+use super::workload::{Application, COMPACTED, INPUT, MAX_PARTITIONS, OUTPUT, TOPICS, TRIMMED};
 use super::world::{DESTINATION, SOURCE};
 use super::{Checked, Mirroring, NAME, SECOND_US};
 
@@ -125,6 +125,12 @@ impl Mirroring {
             let retention_ms = if self.facts.has_short_tombstones { "3000" } else { "86400000" };
             topic = topic.config("cleanup.policy", "compact").config("min.cleanable.dirty.ratio", "0");
             topic = topic.config("delete.retention.ms", retention_ms);
+        } else if name == INPUT {
+            // Only the hold keeps these records, for a group that never reads them.
+            topic = topic.config("retention.ms", "1").config("ottla.retention.hold.groups", "absent");
+        } else if name == OUTPUT {
+            // Only the wrong clock finds these records expired.
+            topic = topic.config("retention.ms", (WRONG_CLOCK_MS - 60_000).to_string());
         }
 
         for _ in 0..60 {
@@ -235,6 +241,7 @@ impl Mirroring {
 
     fn check_switch_over(&mut self) -> Checked {
         self.settle()?;
+        self.check_retention()?;
         self.check_equality()?;
         if self.settings.is_readable {
             self.check_reader_continues()?;
@@ -252,7 +259,11 @@ impl Mirroring {
         for attempt in 0..MAX_ATTEMPTS {
             let max_us = self.begin_attempt(attempt)?;
             match self.testbed.execute(max_us, async |world| ottla_mirror::force_promotion(world, NAME).await)? {
-                Some(Ok(_)) => return self.settle().and_then(|()| self.check_failover()),
+                Some(Ok(_)) => {
+                    self.settle()?;
+                    self.check_retention()?;
+                    return self.check_failover();
+                }
                 Some(Err(error)) => last_error = Some(error),
                 None => {}
             }

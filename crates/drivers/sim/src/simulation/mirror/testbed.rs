@@ -24,6 +24,8 @@ use crate::random::Random;
 
 /// The mean time between two faults of nodes, in µs.
 const FAULT_INTERVAL_US: u64 = 2 * SECOND_US;
+/// How far the clock of one node in three may be ahead, in ms.
+pub(super) const WRONG_CLOCK_MS: i64 = 1_800_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TaskId(u64);
@@ -315,6 +317,7 @@ fn new_cluster(
     set("transaction.abort.timed.out.transaction.cleanup.interval.ms", &1_000);
 
     set("log.cleaner.backoff.ms", &500);
+    set("log.retention.check.interval.ms", &1_000);
     set("broker.heartbeat.interval.ms", &500);
     set("broker.session.timeout.ms", &1_500);
     set("replica.lag.time.max.ms", &1_500);
@@ -334,6 +337,11 @@ fn new_cluster(
             machine.remote.bucket = Some(bucket.clone());
         }
         cluster.machines.push(machine.with_properties(properties.clone()));
+    }
+
+    if machines > 1 && random.chance(1, 2) {
+        let at = *random.pick(&[0, 1, 2]);
+        cluster.machines[at].set_clock_error(0, WRONG_CLOCK_MS);
     }
     cluster
 }

@@ -12,6 +12,7 @@ use crate::simulation::PlannedShareGroup;
 
 /// Long enough for several segments to expire, and for retention to check them.
 const EXPIRY_US: u64 = 4 * SECOND_US;
+const DAY_MS: i64 = 86_400_000;
 
 fn plan(groups: &str) -> Plan {
     with_hold(Simulation::loaded_plan(0, MACHINES, MACHINES), groups)
@@ -33,6 +34,12 @@ impl Simulation {
         // Only the coordinator accepts it.
         for machine in 0..self.machines.len() {
             self.send_to(machine, 8, request.clone().into());
+        }
+    }
+
+    fn set_all_clocks(&mut self, error_ms: i64) {
+        for machine in &mut self.machines {
+            machine.set_clock_error(self.now, error_ms);
         }
     }
 
@@ -95,6 +102,87 @@ fn a_hold_for_all_follows_the_slowest_group_even_if_it_goes_back() {
         assert!(report.held_bytes > 0 && !report.is_suspended);
         report.group.as_deref() == Some("away")
     });
+}
+
+#[test]
+fn default_retention_waits_for_a_stopped_group_for_thirty_days() {
+    let mut plan = Plan { transactions: None, has_acls: false, ..Simulation::loaded_plan(0, MACHINES, MACHINES) };
+    plan.topics[0].configs.push(("segment.ms", "200".to_owned()));
+    let mut sim = Simulation::under_plan(0, plan);
+    sim.run_for(SECOND_US);
+
+    let position = sim.end();
+    sim.commit_for("away", position);
+    sim.run_for(SECOND_US);
+
+    sim.set_all_clocks(8 * DAY_MS);
+    sim.assert_deletes_up_to(position);
+
+    sim.set_all_clocks(31 * DAY_MS);
+    sim.run_until("the unread records expire", |sim| sim.starts().iter().all(|start| *start > position));
+}
+
+/// Returns a cluster under load whose records expire only by a wrong clock.
+fn under_short_retention(configs: &[(&'static str, &str)]) -> Simulation {
+    let mut plan = Simulation::loaded_plan(0, MACHINES, MACHINES);
+    let configs = [("retention.ms", "600000"), ("segment.ms", "200")].iter().chain(configs);
+    plan.topics[0].configs.extend(configs.map(|(name, value)| (*name, (*value).to_owned())));
+    Simulation::under_plan(0, plan)
+}
+
+#[test]
+fn one_clock_that_is_ahead_deletes_nothing_and_is_named_whatever_its_node_does() {
+    let mut sim = under_short_retention(&[]);
+
+    let named = |sim: &Simulation| {
+        let is_wrong = |problem| matches!(problem, NodeProblem::WrongClock { .. });
+        Vec::from_iter(
+            (0..MACHINES).filter(|at| sim.machines[*at].node().is_some_and(|it| it.problems().any(is_wrong))),
+        )
+    };
+
+    for machine in 0..MACHINES {
+        sim.machines[machine].set_clock_error(sim.now, 1_800_000);
+        sim.run_for(EXPIRY_US);
+        assert_eq!(named(&sim), [machine]);
+
+        sim.crash_for(machine, SECOND_US);
+        sim.run_for(SECOND_US);
+        sim.run_until("all replicas are in sync", |sim| sim.is_healthy() && sim.isr_size() == MACHINES);
+        sim.elect_preferred_leaders();
+        sim.run_for(EXPIRY_US);
+        assert_eq!(sim.starts(), [Offset::ZERO; MACHINES]);
+
+        sim.correct_clocks();
+        sim.run_until("no clock is reported", |sim| named(sim).is_empty());
+    }
+}
+
+#[test]
+fn one_clock_that_is_ahead_deletes_nothing_once_the_other_nodes_have_stopped() {
+    let mut sim = under_short_retention(&[]);
+    sim.run_until("a controller is active", |sim| sim.metadata.controller().is_some());
+    let survivor = sim.metadata.controller().unwrap();
+    sim.machines[survivor].set_clock_error(sim.now, 1_800_000);
+
+    for machine in (0..MACHINES).filter(|at| *at != survivor) {
+        sim.run_for(EXPIRY_US);
+        sim.crash(machine);
+    }
+    sim.run_for(3 * EXPIRY_US);
+    assert_eq!(sim.machines[survivor].start_of(sim.log()), Some(Offset::ZERO));
+}
+
+#[test]
+fn a_leader_whose_clock_is_behind_does_not_backdate_its_records() {
+    let mut sim = under_short_retention(&[("message.timestamp.type", "LogAppendTime")]);
+    let leader = sim.leader().unwrap();
+    sim.machines[leader].set_clock_error(sim.now, -1_800_000);
+
+    let from = sim.wall();
+    sim.run_for(EXPIRY_US);
+    assert!(sim.machines[leader].last_segment_timestamp(sim.log()) > Some(from));
+    assert_eq!(sim.starts(), [Offset::ZERO; MACHINES]);
 }
 
 #[test]

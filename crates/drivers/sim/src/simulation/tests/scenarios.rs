@@ -446,14 +446,16 @@ fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
 #[test]
 fn a_lookup_by_timestamp_skips_expired_records_that_a_failover_brings_back() {
     let mut plan = Simulation::loaded_plan(0, MACHINES, MACHINES);
-    plan.topics[0].configs.extend([("retention.ms", "600000".to_owned()), ("segment.ms", "100".to_owned())]);
+    plan.topics[0].configs.extend([("retention.ms", "40000".to_owned()), ("segment.ms", "100".to_owned())]);
     let mut sim = Simulation::under_plan(0, plan);
     let log = sim.log();
     let leader = sim.leader().unwrap();
 
     // Only the leader finds the records expired, and its followers do not hear of that.
     sim.isolate(leader, 4 * SECOND_US);
-    sim.machines[leader].set_clock_error(sim.now, 1_800_000);
+    let end = sim.machines[leader].end_of(log);
+    sim.run_until("uncommitted records keep the last segment", |sim| sim.machines[leader].end_of(log) > end);
+    sim.machines[leader].set_clock_error(sim.now, 55_000);
     sim.run_until("the leader deletes records", |sim| sim.machines[leader].start_of(log) > Some(Offset::ZERO));
 
     let invoked = sim.now;

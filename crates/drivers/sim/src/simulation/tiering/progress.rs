@@ -4,6 +4,7 @@ use ottla_collections::OrdSet;
 use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::batches;
+use ottla_storage_api::log::AgeBasis;
 use ottla_storage_api::remote::{RemoteSegment, SegmentState};
 
 use super::super::backup_requests::RETENTION_MS;
@@ -174,16 +175,18 @@ impl Simulation {
         let oldest_ms = topic.setting("retention.ms").map_or(i64::MIN, |ms| self.wall() - ms - EXPIRED_WITHIN_MS);
         let mut listed = self.tiering.segments.iter().filter(|(_, it)| it.segment.log == log);
 
+        let ages_from = |segment: &RemoteSegment| segment.ages_from(AgeBasis::Arrival).get();
+
         // Retention deletes only from the start, so it stops at a record that a broker has dated in the future.
         let finished = listed.clone().filter(|(_, it)| it.state == SegmentState::CopyFinished);
-        let postdated = finished.map(|(_, it)| &it.segment).filter(|it| it.max_timestamp.get() > self.wall());
+        let postdated = finished.map(|(_, it)| &it.segment).filter(|it| ages_from(it) > self.wall());
         let kept_from = postdated.filter(|it| it.offsets.end > start).map(|it| it.offsets.start).min();
         let released_end = self.released_end(log, topic);
         let is_expired = |segment: &RemoteSegment| {
             let is_kept = kept_from.is_some_and(|from| segment.offsets.end > from);
             self.history.is_unexcused(
                 "tiering-behind",
-                segment.max_timestamp.get() < oldest_ms && segment.offsets.end <= released_end,
+                ages_from(segment) < oldest_ms && segment.offsets.end <= released_end,
                 Excuse::WrongClock,
                 |_| is_kept,
             )
@@ -221,7 +224,7 @@ impl Simulation {
     /// the consumer group, so with any other group it may wait for all records.
     fn released_end(&self, log: LogId, topic: &PlannedTopic) -> Offset {
         let Some(hold) = topic.hold() else { return Offset::new(i64::MAX) };
-        if hold.is_for_all || hold.named.iter().any(|group| group != CONSUMER_GROUP) {
+        if hold.is_open() || hold.named.iter().any(|group| group != CONSUMER_GROUP) {
             return Offset::ZERO;
         }
 

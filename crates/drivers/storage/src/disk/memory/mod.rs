@@ -273,6 +273,15 @@ impl Disk for MemDisk {
         }
     }
 
+    fn set_modified(&self, path: &Path, time: Timestamp) -> io::Result<()> {
+        let mut state = self.state.lock();
+        state.injector.check(Operation::Open, path)?;
+
+        let Node::File(inode) = state.tree.find(path)? else { return Err(is_a_directory()) };
+        state.inode(inode).modified = time;
+        Ok(())
+    }
+
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Rename, from)?;

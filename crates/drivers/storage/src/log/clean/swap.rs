@@ -89,6 +89,11 @@ impl Log {
     ) -> Result<(), StorageError> {
         let (segment, _) = Segment::load(&self.shared, &self.dir, base, next_base)?;
         segment.txn_index.expect(Some(txn_checksum));
+
+        let sources = self.segments_from(base).into_iter().take_while(|source| source.base < next_base);
+        if let Some(arrived_at) = sources.map(|source| source.arrived_at()).max() {
+            segment.inherit_arrival(arrived_at);
+        }
         self.grow_bounds(&|bounds| bounds.replace(segment.extent(next_base)))?;
 
         let indexed = segment.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);

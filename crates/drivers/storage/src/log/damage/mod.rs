@@ -180,6 +180,7 @@ impl Log {
 
         let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
         new.txn_index.expect(old.txn_index.checksum());
+        new.inherit_arrival(old.arrived_at());
         let is_damaged = !damage.is_empty();
         new.update_health(|health| health.damage = damage);
 

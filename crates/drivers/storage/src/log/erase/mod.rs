@@ -211,6 +211,7 @@ impl Log {
         let (new, _) =
             Segment::load(&self.shared, &self.dir, piece.offsets.start, piece.offsets.end).map_err(failed_midway)?;
         new.txn_index.expect(Some(checksum));
+        new.inherit_arrival(segment.arrived_at());
 
         // The piece is committed, so the log needs it even if the disk is too full for its indexes.
         let indexed = new.rebuild_indexes(Some(piece.offsets.end), self.config().index_interval_bytes);

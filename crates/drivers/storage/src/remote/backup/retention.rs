@@ -1,12 +1,15 @@
 //! Predicts what retention deletes from a restored log as soon as it runs.
 //!
-//! Retention deletes whole segments. So it deletes nothing unless the *first* segment exceeds a limit, and that segment
-//! ends where the restore rolls it: after `segment.bytes`, or before a batch that is `segment.ms` newer than its first.
-//! A binary search over the parts finds a timestamp, so only a few of them are downloaded.
+//! A restore writes the local records anew, so `retention.ms` starts again for them. It can delete only tiered segments.
+//!
+//! Retention deletes whole segments. So `retention.bytes` deletes nothing unless the excess fills the *first* segment,
+//! and that segment ends where the restore rolls it: after `segment.bytes`, or before a batch that is `segment.ms` newer
+//! than its first. A binary search over the parts finds a timestamp, so only a few of them are downloaded.
 
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::{BatchHeader, batches};
-use ottla_storage_api::log::LogConfig;
+use ottla_storage_api::log::{LogConfig, retained_until};
+use ottla_storage_api::remote::RemoteSegment;
 
 use super::Backup;
 use super::manifest::Part;
@@ -22,13 +25,6 @@ pub struct Expiry {
     pub by_size: u64,
 }
 
-/// A batch in the parts of a plan.
-struct Position {
-    header: BatchHeader,
-    /// The size of the earlier batches.
-    earlier_bytes: u64,
-}
-
 impl Backup {
     /// Predicts what retention deletes at `now` from a log that is restored with this `config`. It ignores damaged
     /// objects, which the restore itself reports.
@@ -42,35 +38,16 @@ impl Backup {
         }
 
         if let Some(retention_ms) = config.retention_ms {
-            let end = self.expired_end(plan, config, now.get().saturating_sub(retention_ms)).await?;
+            let has_expired =
+                |segment: &RemoteSegment| now > retained_until(segment.ages_from(config.age_basis), retention_ms);
+            let last = plan.segments().take_while(|segment| has_expired(segment)).last();
+            let end = last.map_or(plan.offsets.start, |segment| segment.offsets.end.min(plan.offsets.end));
             expiry.by_time = end.max(plan.offsets.start).distance_from(plan.offsets.start);
         }
         if let Some(retention_bytes) = config.retention_bytes {
             expiry.by_size = self.count_excess(plan, config, retention_bytes).await?;
         }
         Ok(expiry)
-    }
-
-    /// Returns the end of the records from before `horizon_ms`, or the start of the log if no segment has only those.
-    async fn expired_end(&self, plan: &PartitionPlan, config: &LogConfig, horizon_ms: i64) -> Outcome<Offset> {
-        let mut end = plan.offsets.start;
-        for segment in plan.segments() {
-            if segment.max_timestamp.get() >= horizon_ms {
-                return Ok(end);
-            }
-            end = segment.offsets.end.min(plan.offsets.end);
-        }
-
-        let Some(first) = self.first_batch(plan).await? else { return Ok(end) };
-        if is_at_or_after(&first, horizon_ms) {
-            return Ok(end);
-        }
-        let Some(retained) = self.find_batch(plan, horizon_ms).await? else { return Ok(plan.offsets.end) };
-
-        let fills_segment =
-            retained.earlier_bytes + u64::from(retained.header.size_bytes) > config.segment_bytes.into();
-        let starts_segment = fills_segment || is_at_or_after(&retained.header, roll_time_ms(&first, config));
-        Ok(if starts_segment { retained.header.base_offset } else { end })
     }
 
     /// Estimates the number of the records beyond `retention_bytes`. Returns 0 unless they fill the first segment.
@@ -93,9 +70,9 @@ impl Backup {
 
         let mut size_bytes = plan.size_bytes;
         if let Some(first) = self.first_batch(plan).await?
-            && let Some(next) = self.find_batch(plan, roll_time_ms(&first, config)).await?
+            && let Some(earlier_bytes) = self.bytes_before(plan, roll_time_ms(&first, config)).await?
         {
-            size_bytes = next.earlier_bytes;
+            size_bytes = earlier_bytes;
         }
         Ok(size_bytes.min(config.segment_bytes.into()))
     }
@@ -105,9 +82,9 @@ impl Backup {
         Ok(self.download_headers(part).await?.first().copied())
     }
 
-    /// Returns the first batch with a timestamp from `time_ms` on. If the timestamps are not sorted, it may return a
-    /// later one.
-    async fn find_batch(&self, plan: &PartitionPlan, time_ms: i64) -> Outcome<Option<Position>> {
+    /// Returns the size of the batches before the first one with a timestamp from `time_ms` on, if there is one. If the
+    /// timestamps are not sorted, it may find a later one.
+    async fn bytes_before(&self, plan: &PartitionPlan, time_ms: i64) -> Outcome<Option<u64>> {
         let mut found = None;
         let mut candidates = plan.parts.as_slice();
         let mut skipped_bytes = 0;
@@ -116,9 +93,9 @@ impl Backup {
             let headers = self.download_headers(part).await?;
 
             let older = headers.iter().take_while(|header| !is_at_or_after(header, time_ms));
-            if let Some(&header) = headers.get(older.clone().count()) {
+            if older.clone().count() < headers.len() {
                 let older_bytes: u64 = older.map(|header| u64::from(header.size_bytes)).sum();
-                found = Some(Position { header, earlier_bytes: part_position + older_bytes });
+                found = Some(part_position + older_bytes);
                 candidates = earlier;
             } else {
                 skipped_bytes = part_position + part.size_bytes;

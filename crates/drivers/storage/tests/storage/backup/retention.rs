@@ -2,7 +2,7 @@
 
 use ottla_protocol::ids::Timestamp;
 use ottla_storage::remote::{At, Expiry};
-use ottla_storage_api::log::LogConfig;
+use ottla_storage_api::log::{AgeBasis, LogConfig};
 
 use super::broker::{Broker, ROUND_MS};
 use super::bucket::at_once;
@@ -22,18 +22,9 @@ fn predict(broker: &Broker, config: &LogConfig) -> Expiry {
 }
 
 #[test]
-fn old_records_expire_only_if_they_fill_a_segment() {
-    let broker = with_records(10);
-    for old in 0..=10 {
-        let one_segment = LogConfig { retention_ms: Some((10 - old) * ROUND_MS), ..LogConfig::default() };
-        let rolled_by_time = LogConfig { segment_ms: 3 * ROUND_MS, ..one_segment };
-        let rolled_by_size = LogConfig { segment_bytes: 6 * BATCH_BYTES, ..one_segment };
-
-        for (config, first_segment) in [(one_segment, 10), (rolled_by_time, 4), (rolled_by_size, 6)] {
-            let by_time = if old >= first_segment { old.unsigned_abs() } else { 0 };
-            assert_eq!(predict(&broker, &config), Expiry { by_time, by_size: 0 }, "{old} of {first_segment}");
-        }
-    }
+fn local_records_do_not_expire_because_a_restore_writes_them_anew() {
+    let config = LogConfig { retention_ms: Some(0), age_basis: AgeBasis::Arrival, ..LogConfig::default() };
+    assert_eq!(predict(&with_records(10), &config), Expiry::default());
 }
 
 #[test]

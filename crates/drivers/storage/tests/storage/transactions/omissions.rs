@@ -43,7 +43,7 @@ impl Fixture {
         let slice = leader.node.read(&read).unwrap();
         let batch = bytes(&slice.records);
         let batches = vec![pending(bases(&batch)[0], 0, batch)];
-        let write = LogWrite { log: LOG, batches, now: Timestamp::new(0), source: slice.omissions.unwrap() };
+        let write = LogWrite { source: slice.omissions.unwrap(), ..LogWrite::new(LOG, batches, Timestamp::new(0)) };
         self.node.append(&write).unwrap();
     }
 }
@@ -100,7 +100,7 @@ fn nothing_expires_in_a_partial_copy() {
     let source = Omissions::any_below(at(1000));
     for _ in 0..10 {
         let batches = vec![batch(log.end(), &[0, 0, 0])];
-        log.node.append(&LogWrite { log: LOG, batches, now: Timestamp::new(0), source }).unwrap();
+        log.node.append(&LogWrite { source, ..LogWrite::new(LOG, batches, Timestamp::new(0)) }).unwrap();
     }
 
     log.replicate();

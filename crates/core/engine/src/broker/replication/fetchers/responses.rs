@@ -1,7 +1,7 @@
 //! Handles a leader's responses to the replica fetcher.
 
 use bytes::Bytes;
-use ottla_extension::tags::OMISSIONS_TAG;
+use ottla_extension::tags::{ARRIVAL_TAG, ERASED_BELOW_TAG, OMISSIONS_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset};
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -162,7 +162,8 @@ impl Fetchers {
         let high_watermark = Offset::from_wire(data.high_watermark);
         let undescribed = Source::Undescribed { high_watermark: high_watermark.unwrap_or_default() };
         let source = omissions.map_or(undescribed, Source::Described);
-        if let Err(reason) = replica.append_fetched(&bytes, source, now, cx.effects) {
+        let arrived_at = ARRIVAL_TAG.read(&data.unknown_tagged_fields);
+        if let Err(reason) = replica.append_fetched(&bytes, source, arrived_at, now, cx.effects) {
             partition.backoff.record_failure(now.mono, delays);
             let part = replica.name.clone();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader: id.leader, reason });
@@ -170,7 +171,8 @@ impl Fetchers {
         }
 
         partition.backoff.forget_failures();
-        replica.propose_log_start(Proposer::Leader, log_start_offset, cx.effects);
+        let erased_below = ERASED_BELOW_TAG.read(&data.unknown_tagged_fields).unwrap_or(log_start_offset);
+        replica.follow_log_start(log_start_offset, erased_below, cx.effects);
         Some(LeaderProgress { high_watermark: high_watermark?, is_served: true })
     }
 

@@ -41,6 +41,10 @@ impl WithdrawalHandle<'_> {
         let isr = cx.image.partition(log).map_or(&[][..], |partition| &partition.isr);
         let is_dispensable = |replica: &Replica| replica.is_dispensable() || replica.is_dispensable_follower(isr);
         if !self.withdrawals.states.contains_key(&log) && self.shared.replicas.get(log).is_some_and(is_dispensable) {
+            if let Some(leader) = self.shared.replicas.get_mut(log).filter(|replica| replica.is_leader()) {
+                leader.keep_records_for_successor(cx.now.mono);
+            }
+
             self.enter(log, State::HandingOver { needed_bytes }, cx);
             self.report_directory(log, cx);
         }

@@ -122,7 +122,6 @@ impl Coordinators {
     pub(crate) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
         self.transactions.reclaim_ids(cx);
         self.transactions.send_queued_markers(cx);
-        self.groups.send_lag_queries(cx);
         self.groups.send_backlog_queries(cx);
 
         // Only for the order: flushing a coordinator again does nothing.

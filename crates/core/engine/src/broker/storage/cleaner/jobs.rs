@@ -80,8 +80,14 @@ impl Cleaner {
                 let dedupe_buffer_bytes = cx.config.memory.dedupe_buffer_bytes / u64::from(threads.max(1));
                 let retained_from = replica.retained_from(cx.now.mono);
                 let purges_below = replica.purges_below();
-                let job =
-                    LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes, retained_from, purges_below };
+                let job = LogClean {
+                    log,
+                    now: cx.best_now().wall,
+                    dedupe_buffer_bytes,
+                    max_io_bytes,
+                    retained_from,
+                    purges_below,
+                };
                 cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
             } else {
                 self.end(log);

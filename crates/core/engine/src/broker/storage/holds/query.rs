@@ -5,13 +5,14 @@
 //! initialized. Its result counts only if every shard has answered.
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::positions::{HeldTopic, Position, PositionQuery, Positions};
 use ottla_extension::tags::{POSITION_QUERY_TAG, POSITIONS_TAG};
-use ottla_protocol::ids::LogId;
+use ottla_protocol::ids::{LogId, TopicId};
 use ottla_protocol::messages::{ReadShareGroupStateSummaryRequest, RequestBody, ResponseBody};
 
 use crate::calls::leader_calls::{CallItem, LeaderCalls};
@@ -47,6 +48,8 @@ struct Query {
     /// The shards that have yet to answer. Each of them has one [`Question`].
     pending: OrdSet<LogId>,
     share_shards: ShareShards,
+    /// See [`Positions::active_share_groups`].
+    active_share_groups: OrdMap<TopicId, Vec<Arc<str>>>,
     slowest: OrdMap<LogId, Position>,
 }
 
@@ -75,11 +78,12 @@ impl Queries {
             deadline: cx.now.mono.plus_ms(QUERY_TIMEOUT_MS),
             pending: OrdSet::new(),
             share_shards: ShareShards::Unneeded,
+            active_share_groups: OrdMap::new(),
             slowest: OrdMap::new(),
         };
 
         if cx.image.topics.by_name(OFFSETS_TOPIC).is_some() {
-            query.ask(group_shards(&query.topics, cx.image), &mut self.calls);
+            query.ask(group_shards(&query.topics, cx.image), &Arc::clone(&query.topics), &mut self.calls);
         } else {
             query.add_absent_groups();
         }
@@ -139,7 +143,7 @@ impl Queries {
         if query.pending.is_empty() && query.share_shards == ShareShards::Needed {
             let Some(shards) = all_shards(SHARE_STATE_TOPIC, cx.image) else { return self.give_up() };
             query.share_shards = ShareShards::Asked;
-            query.ask(shards, &mut self.calls);
+            query.ask(shards, &query.topics_with_share_groups(), &mut self.calls);
         }
 
         if query.pending.is_empty() {
@@ -157,14 +161,27 @@ impl Queries {
 }
 
 impl Query {
-    fn ask(&mut self, shards: OrdSet<LogId>, calls: &mut LeaderCalls<Question>) {
+    fn ask(&mut self, shards: OrdSet<LogId>, topics: &Arc<[HeldTopic]>, calls: &mut LeaderCalls<Question>) {
         for &shard in shards.iter() {
-            calls.push(Question { shard, topics: Arc::clone(&self.topics) });
+            calls.push(Question { shard, topics: Arc::clone(topics) });
         }
         self.pending = shards;
     }
 
+    /// Returns the topics with their active share groups among the named ones.
+    fn topics_with_share_groups(&self) -> Arc<[HeldTopic]> {
+        let mut topics = self.topics.to_vec();
+        for topic in &mut topics {
+            let active = self.active_share_groups.get(&topic.id).into_iter().flatten();
+            topic.hold.named.extend(active.map(|group| String::from(&**group)));
+        }
+        topics.into()
+    }
+
     fn add(&mut self, positions: Positions) {
+        for (topic_id, group) in positions.active_share_groups {
+            self.active_share_groups.entry(topic_id).or_default().push(group);
+        }
         if positions.has_share_groups && self.share_shards == ShareShards::Unneeded {
             self.share_shards = ShareShards::Needed;
         }
@@ -189,7 +206,7 @@ impl Query {
 
 /// Returns the shards of `__consumer_offsets` that can have a group for which one of `topics` waits.
 fn group_shards(topics: &[HeldTopic], image: &Image) -> OrdSet<LogId> {
-    if topics.iter().any(|topic| topic.hold.is_for_all) {
+    if topics.iter().any(|topic| topic.hold.is_open()) {
         return all_shards(OFFSETS_TOPIC, image).unwrap_or_default();
     }
 

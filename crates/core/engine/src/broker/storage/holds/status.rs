@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
 use ottla_extension::forecast::Forecast;
+use ottla_extension::hold::Hold;
 use ottla_extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
 use ottla_protocol::ids::{TopicId, Uuid};
@@ -22,7 +23,11 @@ impl Holds {
         let mut queries = Vec::new();
         for replica in self.logs.keys().filter_map(|log| replicas.get(*log)).filter(|replica| replica.is_online()) {
             if let Some(held_from) = replica.held_from(cx.now.mono) {
-                queries.extend(replica.forecast_query([held_from, replica.high_watermark()].into(), false, cx.now));
+                queries.extend(replica.forecast_query(
+                    [held_from, replica.high_watermark()].into(),
+                    false,
+                    cx.best_now(),
+                ));
             }
         }
 
@@ -50,8 +55,7 @@ impl Holds {
         let mut by_topic = OrdMap::<(Uuid, TopicId), Vec<(&Replica, &HeldLog)>>::new();
         let mut dir_bytes = OrdMap::<Uuid, u64>::new();
         for (log, held) in self.logs.iter() {
-            // The groups' coordinators report the dead letters that wait for a redrive.
-            let Some(replica) = replicas.get(*log).filter(|replica| replica.has_suspendable_hold()) else { continue };
+            let Some(replica) = replicas.get(*log).filter(|replica| can_yield(replica, held)) else { continue };
             let Some(log_dir) = replica.log_dir() else { continue };
             if held.held_bytes > 0 || replica.is_hold_suspended() {
                 by_topic.entry((log_dir, log.topic_id)).or_default().push((replica, held));
@@ -74,9 +78,23 @@ impl Holds {
                 group: if replica.is_leader() { held.group.clone() } else { None },
                 held_bytes: logs.iter().map(|(_, held)| held.held_bytes).sum(),
                 is_suspended: logs.iter().any(|(replica, _)| replica.is_hold_suspended()),
+                is_unlisted: is_unlisted(replica, held),
                 log_dir: if held.is_uploading { None } else { Some(holding_dir) },
             }));
         }
         problems
     }
+}
+
+/// The groups' coordinators report the dead letters that wait for a redrive.
+fn can_yield(replica: &Replica, held: &HeldLog) -> bool {
+    replica.config.hold().is_some_and(Hold::has_yielding_item) || is_unlisted(replica, held)
+}
+
+/// Returns whether retention waits only because a group is active.
+fn is_unlisted(replica: &Replica, held: &HeldLog) -> bool {
+    replica.active_hold().is_some_and(|hold| match &held.group {
+        Some(group) => !hold.lists(group),
+        None => !hold.has_list(),
+    })
 }

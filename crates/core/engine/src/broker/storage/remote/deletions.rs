@@ -73,7 +73,8 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
         return;
     }
 
-    if let Some(end) = expired_end(replica, local_bytes, cx.now)
+    if let Some(now) = cx.checked_now()
+        && let Some(end) = expired_end(replica, local_bytes, now)
         && let Some(replica) = replicas.get_mut(log)
     {
         replica.propose_log_start(Proposer::RemoteRetention, end, cx.effects);
@@ -97,7 +98,7 @@ fn expired_end(replica: &Replica, local_bytes: u64, now: Now) -> Option<Offset> 
         let size_bytes = link.size_bytes();
         later_bytes -= size_bytes;
 
-        let newest = link.segment.max_timestamp;
+        let newest = link.segment.ages_from(config.age_basis);
         let is_excess = config.retention_bytes.is_some_and(|it| bytes_until_excess(size_bytes, later_bytes, it) == 0);
         let is_too_old = config.retention_ms.is_some_and(|ms| now.wall > retained_until(newest, ms));
         let is_held = held_from.is_some_and(|held_from| link.offsets.end > held_from);
@@ -320,6 +321,7 @@ mod tests {
             offsets: Offset::ZERO..end,
             size_bytes: 100,
             max_timestamp: Timestamp::new(1),
+            arrived_at: Timestamp::new(1),
             epochs: EpochCache::default(),
             has_abort_markers: false,
             broker: NodeId::new(2),

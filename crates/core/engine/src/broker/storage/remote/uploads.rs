@@ -56,6 +56,7 @@ impl Upload {
             id,
             size_bytes: next.size_bytes,
             max_timestamp: next.max_timestamp,
+            arrived_at: next.arrived_at,
             epochs: leader.derived().epochs().slice(&next.offsets),
             has_abort_markers: next.has_abort_markers,
             broker: cx.config.node_id,
@@ -127,8 +128,10 @@ impl Remote {
             let ticket = cx.tickets.next();
             let from = replica.uploaded_end();
             let upper = replica.last_stable_offset();
-            cx.effects
-                .push(Effect::Disk(DiskJob::FindUpload(ticket, UploadQuery { log, from, upper, now: cx.now.wall })));
+            cx.effects.push(Effect::Disk(DiskJob::FindUpload(
+                ticket,
+                UploadQuery { log, from, upper, now: cx.best_now().wall },
+            )));
             self.running_lookups.insert(ticket, (log, from));
             self.lookups.on_started();
         }

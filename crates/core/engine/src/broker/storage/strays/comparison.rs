@@ -7,17 +7,21 @@
 //!    batch that retention, tiering or compaction has since removed from the leader's local log is not missed.
 //! 3. If not, the stray ends with records that were never committed, or that the partition has lost. Its last segment
 //!    stays. The earlier ones are redundant if the leader has the first batch of that segment.
+//! 4. What stays is deleted as far as the partition's start advances, which ListOffsets shows.
 
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
-use ottla_protocol::ids::{LeaderEpoch, LogId};
+use ottla_protocol::fetch::{DEBUGGING_REPLICA_ID, EARLIEST_TIMESTAMP};
+use ottla_protocol::ids::{LeaderEpoch, LogId, Offset};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::fetch_response::PartitionData;
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
-use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, RequestBody, ResponseBody};
+use ottla_protocol::messages::{
+    FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest, RequestBody, ResponseBody,
+};
 use ottla_protocol::records::{BatchHeader, parse_header};
 use ottla_storage_api::log::{StrayLog, StrayPart};
 
@@ -36,6 +40,8 @@ pub(super) enum Query {
     EpochEnd(BatchHeader),
     /// The leader's version of one of the stray's batches.
     Batch(BatchHeader, StrayPart),
+    /// The log start offset.
+    Start,
 }
 
 impl Step {
@@ -93,6 +99,17 @@ impl Query {
                 };
                 FetchRequest { replica_state, max_bytes: 1, topics, ..Default::default() }.into()
             }
+            Self::Start => {
+                let partitions = vec![ListOffsetsPartition {
+                    partition_index: partition,
+                    current_leader_epoch,
+                    timestamp: EARLIEST_TIMESTAMP,
+                    ..Default::default()
+                }];
+
+                let topics = vec![ListOffsetsTopic { name: topic.into(), partitions, ..Default::default() }];
+                ListOffsetsRequest { replica_id: DEBUGGING_REPLICA_ID, topics, ..Default::default() }.into()
+            }
         }
     }
 
@@ -107,8 +124,15 @@ impl Query {
                 Some(match (found, part) {
                     (Found::Same, _) | (Found::Removed, StrayPart::All) => Step::Delete(part),
                     (Found::Different, StrayPart::All) => Step::after_divergence(stray),
-                    (Found::Different | Found::Removed, StrayPart::EarlierSegments) => Step::Keep,
+                    (Found::Different | Found::Removed, StrayPart::EarlierSegments | StrayPart::Below(_)) => Step::Keep,
                 })
+            }
+            (Self::Start, ResponseBody::ListOffsets(response)) => {
+                let found = response.topics.first()?.partitions.first().filter(|found| found.error_code == 0)?;
+                let start = Offset::from_wire(found.offset)?;
+
+                let has_later_record = stray.last_batch.is_some_and(|last| last.next_offset() > start);
+                Some(Step::Delete(if has_later_record { StrayPart::Below(start) } else { StrayPart::All }))
             }
             _ => None,
         }

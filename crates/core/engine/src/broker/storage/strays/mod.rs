@@ -3,12 +3,12 @@
 //! The metadata cannot prove that. After an unclean election, a restore or a loss of metadata, a partition can be fully
 //! replicated although a stray has the only copy of some records. So the broker waits until the partition is fully
 //! replicated, and then [compares](comparison) the stray with the leader's log. It does so for one stray at a time.
-//! A stray that it cannot prove redundant stays for the operator.
+//! A stray that it cannot prove redundant stays for the operator, but is trimmed to the start of its partition.
 
 mod comparison;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::BrokerEpoch;
+use ottla_protocol::ids::{BrokerEpoch, Offset};
 use ottla_protocol::messages::ResponseBody;
 use ottla_storage_api::log::{DiskJob, StrayId, StrayLog, StrayPart};
 
@@ -21,6 +21,8 @@ use crate::metadata::Partition;
 
 /// The pause between two rounds over the strays that are still undecided.
 const ROUND_INTERVAL_MS: i64 = 5_000;
+/// The pause if all of them only follow the start of their partitions.
+const TRIM_INTERVAL_MS: i64 = 20_000;
 const TIMEOUT_MS: i64 = 10_000;
 
 #[derive(Debug, Default)]
@@ -30,6 +32,8 @@ pub(crate) struct Strays {
     next_inspected: StrayId,
     is_inspecting: bool,
     undecided: OrdMap<StrayId, StrayLog>,
+    /// Those of them that stay until their partition's start passes them, each with the start that it is trimmed to.
+    kept: OrdMap<StrayId, Offset>,
     /// Where the current round continues.
     next_compared: StrayId,
     in_flight: Option<InFlight>,
@@ -102,31 +106,33 @@ impl Strays {
             && let Some(stray) = self.undecided.range(self.next_compared..).next().map(|(_, stray)| *stray)
         {
             self.next_compared = StrayId(stray.id.0 + 1);
-            self.take_step(stray, Step::first(&stray), shared, cx);
+            let step = if self.kept.contains_key(&stray.id) { Step::Send(Query::Start) } else { Step::first(&stray) };
+            self.take_step(stray, step, shared, cx);
         }
 
         if self.in_flight.is_none() && !self.undecided.is_empty() && !self.is_timer_set {
             self.is_timer_set = true;
-            cx.timers.set(cx.now.mono.plus_ms(ROUND_INTERVAL_MS), Timer::Strays);
+            let interval_ms =
+                if self.kept.len() == self.undecided.len() { TRIM_INTERVAL_MS } else { ROUND_INTERVAL_MS };
+            cx.timers.set(cx.now.mono.plus_ms(interval_ms), Timer::Strays);
         }
     }
 
-    /// Leaves the stray to the next round unless its partition is fully replicated.
+    /// Leaves a comparison to the next round unless the partition is fully replicated.
     fn take_step(&mut self, stray: StrayLog, step: Step, shared: &Shared, cx: &mut Context<'_>) {
         let image = cx.image;
         let (Some(topic), Some(partition)) = (image.topics.by_id(stray.log.topic_id), image.partition(stray.log))
         else {
             // The topic may have been deleted, but it may also have been lost with the metadata.
-            self.undecided.remove(&stray.id);
-            return;
+            return self.forget(stray.id);
         };
-        if !is_fully_replicated(partition) {
+        if !is_fully_replicated(partition) && !self.kept.contains_key(&stray.id) {
             return;
         }
 
         match step {
             Step::Keep => {
-                self.undecided.remove(&stray.id);
+                self.kept.insert(stray.id, Offset::ZERO);
             }
             Step::Delete(part) => self.delete(stray.id, part, cx),
             Step::Send(query) => {
@@ -147,8 +153,18 @@ impl Strays {
     }
 
     fn delete(&mut self, id: StrayId, part: StrayPart, cx: &mut Context<'_>) {
-        self.undecided.remove(&id);
+        match part {
+            StrayPart::All => self.forget(id),
+            StrayPart::EarlierSegments => _ = self.kept.insert(id, Offset::ZERO),
+            StrayPart::Below(start) if self.kept.get(&id) >= Some(&start) => return,
+            StrayPart::Below(start) => _ = self.kept.insert(id, start),
+        }
         cx.effects.push(Effect::Disk(DiskJob::DeleteStray(id, part)));
+    }
+
+    fn forget(&mut self, id: StrayId) {
+        self.undecided.remove(&id);
+        self.kept.remove(&id);
     }
 }
 

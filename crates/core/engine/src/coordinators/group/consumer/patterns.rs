@@ -119,6 +119,12 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
 }
 
 impl ConsumerGroup {
+    /// Returns one pattern that matches what any of the members' patterns does, if they have any.
+    pub(in crate::coordinators::group) fn combined_pattern(&self) -> Option<String> {
+        let alternatives = Vec::from_iter(self.durable.protocol.patterns.keys().map(|it| format!("(?:{it})")));
+        (!alternatives.is_empty()).then(|| alternatives.join("|"))
+    }
+
     /// Removes unused patterns and refreshes the rest. Returns `true` at the end of a round if any pattern's matches
     /// may have changed.
     ///

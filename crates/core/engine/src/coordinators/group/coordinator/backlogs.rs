@@ -1,9 +1,10 @@
-//! Finds out which records a partition has, for the periodic checks of a shard.
+//! Finds out which records a partition has: the coordinator's only query for the bounds of a partition.
 //!
 //! A query asks the partition's leader for the log start offset, and then for the high watermark, because a ListOffsets
 //! request can name a partition only once. For a dead-letter topic, it then asks another coordinator how far redrives
-//! have come. Every query ends, and is not retried: the next check asks again.
+//! have come. Every query ends. Only one that a client waits for is retried: the next periodic check asks again anyway.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -12,13 +13,15 @@ use core::ops::Range;
 
 use ottla_collections::OrdSet;
 use ottla_extension::share::progress_group;
+use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{OffsetFetchRequest, RequestBody, ResponseBody};
 
+use super::lag_responses::PendingLag;
 use super::list_offsets::{self, ListedOffsets};
-use super::{GroupCoordinator, Groups};
+use super::{GroupCoordinator, Shared};
 use crate::api::ENTRIES_PER_STEP;
 use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::config::NodeConfig;
@@ -32,16 +35,17 @@ pub(super) type BacklogQueries = LeaderCalls<BacklogQuery>;
 /// What a query is for.
 #[derive(Debug)]
 pub(super) enum Purpose {
-    /// The retained records, for the expiry of offsets.
-    Expiry,
+    /// The retained records, for the expiry of a shard's offsets.
+    Expiry { shard: LogId },
     /// The retained dead letters that no redrive of this share group has handled.
-    DeadLetters(Arc<str>),
+    DeadLetters { shard: LogId, group: Arc<str> },
+    /// The records from a share-partition's start offset on.
+    ShareLag(Box<PendingLag>),
 }
 
 /// A query for one partition.
 #[derive(Debug)]
 pub(super) struct BacklogQuery {
-    shard: LogId,
     purpose: Purpose,
     log: LogId,
     topic: Arc<str>,
@@ -52,14 +56,18 @@ pub(super) struct BacklogQuery {
 #[derive(Debug)]
 enum Step {
     LogStart,
-    HighWatermark { log_start_offset: Offset },
+    HighWatermark { start: Offset },
     Progress { group: Arc<str>, retained: Range<Offset> },
 }
 
-impl Groups<'_> {
+impl Shared {
     /// Starts a query for a partition of `topic`.
     pub(super) fn query_backlog(&mut self, purpose: Purpose, log: LogId, topic: Arc<str>) {
-        self.shared.backlogs.push(BacklogQuery { shard: self.log, purpose, log, topic, step: Step::LogStart });
+        let step = match &purpose {
+            Purpose::Expiry { .. } | Purpose::DeadLetters { .. } => Step::LogStart,
+            Purpose::ShareLag(lag) => Step::HighWatermark { start: lag.start_offset() },
+        };
+        self.backlogs.push(BacklogQuery { purpose, log, topic, step });
     }
 }
 
@@ -68,7 +76,7 @@ impl GroupCoordinator {
     pub(crate) fn send_backlog_queries(&mut self, cx: &mut Context<'_>) {
         if self.shared.backlogs.has_unsent() {
             for query in self.shared.backlogs.send(cx) {
-                self.finish_query(query, None, cx);
+                self.finish_query(query, Err(ErrorCode::LeaderNotAvailable), cx);
             }
         }
     }
@@ -78,13 +86,18 @@ impl GroupCoordinator {
         let listed = ListedOffsets::of(body);
         for query in self.shared.backlogs.complete(call) {
             let offset = match &query.step {
-                Step::LogStart | Step::HighWatermark { .. } => listed.get(&query.topic, query.log.partition).ok(),
-                Step::Progress { group, .. } => committed_offset(body, group, &query),
+                Step::LogStart | Step::HighWatermark { .. } => listed.get(&query.topic, query.log.partition),
+                Step::Progress { group, .. } => {
+                    committed_offset(body, group, &query).ok_or(ErrorCode::CoordinatorNotAvailable)
+                }
             };
 
-            match offset {
-                Some(offset) => self.advance_query(query, offset, cx),
-                None => self.finish_query(query, None, cx),
+            match (offset, &query.purpose) {
+                (Ok(offset), _) => self.advance_query(query, offset, cx),
+                (Err(code), Purpose::ShareLag(lag)) if lag.should_retry(code, cx) => {
+                    self.shared.backlogs.retry(query, cx);
+                }
+                (Err(code), _) => self.finish_query(query, Err(code), cx),
             }
         }
     }
@@ -96,29 +109,36 @@ impl GroupCoordinator {
     /// Continues a query whose current step has returned `offset`.
     fn advance_query(&mut self, mut query: BacklogQuery, offset: Offset, cx: &mut Context<'_>) {
         query.step = match (&query.step, &query.purpose) {
-            (Step::LogStart, _) => Step::HighWatermark { log_start_offset: offset },
-            (Step::HighWatermark { log_start_offset }, Purpose::DeadLetters(group)) => {
-                Step::Progress { group: progress_group(group).into(), retained: *log_start_offset..offset }
+            (Step::LogStart, _) => Step::HighWatermark { start: offset },
+            (Step::HighWatermark { start }, Purpose::DeadLetters { group, .. }) => {
+                Step::Progress { group: progress_group(group).into(), retained: *start..offset }
             }
-            (Step::HighWatermark { log_start_offset }, Purpose::Expiry) => {
-                let retained = *log_start_offset..offset;
-                return self.finish_query(query, Some(retained), cx);
+            (Step::HighWatermark { start }, Purpose::Expiry { .. } | Purpose::ShareLag(_)) => {
+                let records = *start..offset;
+                return self.finish_query(query, Ok(records), cx);
             }
             (Step::Progress { retained, .. }, _) => {
                 let unhandled = retained.start.max(offset)..retained.end;
-                return self.finish_query(query, Some(unhandled), cx);
+                return self.finish_query(query, Ok(unhandled), cx);
             }
         };
         self.shared.backlogs.push(query);
     }
 
-    /// Passes a result to the shard that has asked. `offsets` is `None` if a broker has not answered.
-    fn finish_query(&mut self, query: BacklogQuery, offsets: Option<Range<Offset>>, cx: &mut Context<'_>) {
+    /// Passes a result to whoever has asked.
+    fn finish_query(&mut self, query: BacklogQuery, offsets: Result<Range<Offset>, ErrorCode>, cx: &mut Context<'_>) {
+        let log = query.log;
+
         // Ignore the error: a shard that has been unloaded has no use for the result.
-        let _ = self.execute_on(query.shard, cx, |groups, cx| match query.purpose {
-            Purpose::Expiry => groups.on_retained_offsets(query.log, offsets, cx),
-            Purpose::DeadLetters(group) => groups.on_dead_letters_counted(&group, query.log, offsets),
-        });
+        let _ = match query.purpose {
+            Purpose::Expiry { shard } => {
+                self.execute_on(shard, cx, |groups, cx| groups.on_retained_offsets(log, offsets.ok(), cx))
+            }
+            Purpose::DeadLetters { shard, group } => {
+                self.execute_on(shard, cx, |groups, _| groups.on_dead_letters_counted(&group, log, offsets.ok()))
+            }
+            Purpose::ShareLag(lag) => return self.shared.lag.on_backlog(*lag, offsets, cx),
+        };
     }
 }
 
@@ -142,7 +162,7 @@ impl CallItem for BacklogQuery {
     const TIMEOUT_MS: i64 = 5_000;
 
     fn retry_backoff_ms(_config: &NodeConfig) -> i64 {
-        1_000
+        100
     }
 
     fn log(&self, image: &Image) -> Option<LogId> {

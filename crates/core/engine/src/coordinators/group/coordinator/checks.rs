@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_config::topic::hold::Hold;
+use ottla_config::topic::retention::RetentionPolicy;
 use ottla_protocol::ids::{LogId, Offset, TopicId};
 
 /// A check for expired offsets in progress.
@@ -20,7 +20,7 @@ pub(super) struct ExpiryCheck {
     pub(super) awaited: OrdSet<LogId>,
     /// The offsets of each partition's records; `None` if its leader has failed to answer.
     pub(super) retained: OrdMap<LogId, Option<Range<Offset>>>,
-    pub(super) holds: OrdMap<TopicId, Option<Arc<Hold>>>,
+    pub(super) policies: OrdMap<TopicId, Arc<RetentionPolicy>>,
 }
 
 /// The share groups of one shard.

@@ -97,7 +97,8 @@ impl Groups<'_> {
         for (partition, _) in topic.iter() {
             let log = LogId { topic_id: topic.id, partition };
             if awaited.insert(log) {
-                self.query_backlog(Purpose::DeadLetters(id.clone()), log, topic.name.clone());
+                let purpose = Purpose::DeadLetters { shard: self.log, group: id.clone() };
+                self.shared.query_backlog(purpose, log, topic.name.clone());
             }
         }
 

@@ -109,7 +109,7 @@ impl Groups<'_> {
                     && !check.retained.contains_key(&log)
                     && check.awaited.insert(log)
                 {
-                    self.query_backlog(Purpose::Expiry, log, offset.topic);
+                    self.shared.query_backlog(Purpose::Expiry { shard: self.log }, log, offset.topic);
                 }
             }
         }
@@ -197,9 +197,10 @@ impl ExpiryCheck {
         let retained = self.retained.get(&log)?.clone()?;
 
         let topic = cx.image.topics.by_id(log.topic_id)?;
-        let hold = self.holds.entry(topic.id).or_insert_with(|| topic_config(cx.image, cx.config, topic).hold);
+        let policy =
+            self.policies.entry(topic.id).or_insert_with(|| topic_config(cx.image, cx.config, topic).retention);
 
-        Some(if hold.as_ref().is_some_and(|hold| hold.includes(group)) {
+        Some(if policy.hold.as_ref().is_some_and(|hold| hold.lists(group)) {
             Position::Held
         } else if !(retained.start..=retained.end).contains(&due.offset) {
             Position::OutOfRange
@@ -248,7 +249,8 @@ impl Group {
         }
 
         let retention_ms = cx.config.groups.offsets_retention_ms;
-        Some(self.offsets.due(self.members.retention(), retention_ms, cx.now.wall, self.members.subscription_filter()))
+        let now = cx.checked_now()?.wall;
+        Some(self.offsets.due(self.members.retention(), retention_ms, now, self.members.subscription_filter()))
     }
 
     /// Returns whether only the group's own record remains once `expired` are gone. At generation 0, it has none.

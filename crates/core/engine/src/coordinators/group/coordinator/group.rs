@@ -1,9 +1,13 @@
 //! The coordinator's state for one group.
 
+use alloc::string::String;
+
 use ottla_protocol::ids::Timestamp;
 
 use super::activity::{Activity, Cohort};
 use super::members::{Listing, Members};
+use crate::context::Context;
+use crate::coordinators::group::consumer::Consumer;
 use crate::coordinators::group::history::{History, Owners};
 use crate::coordinators::group::offsets::{Offsets, Retention};
 use crate::primitives::time::{Mono, Now};
@@ -86,6 +90,42 @@ impl Group {
             cohort: Cohort::of(id, self.offsets.iter().map(|(topic, _)| &**topic)),
             since: emptied_at.map_or(self.last_commit_at, |at| at.max(self.last_commit_at)),
         }
+    }
+
+    /// Returns a function for the ms since the group was last active in a topic: it had a member that subscribes to
+    /// the topic, or it committed there. That is 0 if it is unknown.
+    ///
+    /// A stopped group does not know what its last members subscribed to, so their time counts in all its topics.
+    pub(super) fn idle_ms<'a>(&'a self, cx: &Context<'_>) -> impl Fn(&str) -> u64 + use<'a> {
+        let now = cx.checked_now();
+        let is_subscribed = self.members.subscription_filter();
+        let stopped_at = match self.members.retention() {
+            Retention::SinceEmpty(since) => Some(since),
+            Retention::SinceCommit | Retention::Forever => None,
+        };
+
+        move |topic| {
+            let Some(now) = now else { return 0 };
+            if is_subscribed(topic) {
+                return 0;
+            }
+
+            let committed_at = match self.offsets.of_topic(topic) {
+                Some(partitions) => partitions.values().map(|committed| committed.committed_at).max(),
+                None => (!self.offsets.is_empty()).then_some(self.last_commit_at),
+            };
+            let Some(active_at) = committed_at.max(stopped_at) else { return 0 };
+            now.wall.get().saturating_sub(active_at.get()).try_into().unwrap_or(0)
+        }
+    }
+
+    /// Returns a regular expression for the patterns to which the members subscribe, or else the last members did. Only
+    /// the consumer protocol sends patterns to the coordinator.
+    pub(super) fn pattern(&self) -> Option<String> {
+        if self.members.is_empty() {
+            return self.offsets.pattern().map(String::from);
+        }
+        self.members.get::<Consumer>()?.combined_pattern()
     }
 
     /// Returns whether the group has no members, offsets or records, and can therefore be dropped.

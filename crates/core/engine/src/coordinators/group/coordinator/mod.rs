@@ -16,6 +16,7 @@ mod dead_letters;
 mod deleted_topics;
 mod expiry;
 mod group;
+mod lag_responses;
 mod list_offsets;
 mod lookups;
 mod losses;
@@ -58,13 +59,13 @@ use crate::primitives::random::Random;
 use crate::replica::{MarkerSlot, Replicas};
 
 use backlogs::BacklogQueries;
+use lag_responses::LagQueries;
 use lookups::Lookups;
 use poll_timeouts::PollTimeouts;
 use reads::DeferredRead;
 use runs::Runs;
 use shard::GroupShard;
 use share_changes::ShareChanges;
-use share_lag::LagQueries;
 use transactions::UnverifiedCommit;
 
 /// The state of all groups that this node coordinates.
@@ -127,10 +128,9 @@ impl GroupCoordinator {
 
     /// Returns whether any writes, operations, queries or results wait for the end of the step.
     pub(crate) fn has_queued_work(&self) -> bool {
-        let Shared { share_changes, lag, backlogs, marker_results, .. } = &self.shared;
+        let Shared { share_changes, backlogs, marker_results, .. } = &self.shared;
         self.has_unflushed_writes()
             || share_changes.has_unsubmitted()
-            || lag.has_unsent()
             || backlogs.has_unsent()
             || !marker_results.is_empty()
     }

@@ -15,6 +15,7 @@ use ottla_protocol::messages::{
 };
 
 use super::completion::Completion;
+use super::group::Group;
 use super::lookups::Committer;
 use super::reads::Visibility;
 use super::{GroupCoordinator, Groups};
@@ -49,7 +50,7 @@ impl GroupCoordinator {
             let membership = |id: &str| coordinator.membership_of(id, cx);
             let mut response = offsets::fetch_response(body.clone(), request.version, cx.image, offsets, membership);
             if BRIEF_RESPONSE_TAG.is_in(&body.unknown_tagged_fields) {
-                coordinator.report_restarts(&mut response, cx);
+                coordinator.report_activity(&mut response, cx);
             }
             response.into()
         };
@@ -169,9 +170,14 @@ impl Groups<'_> {
         request: &Request,
         cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let offsets = self.state.groups.get(id).map(|group| &group.offsets);
+        let group = self.state.groups.get(id);
+        let offsets = group.map(|group| &group.offsets);
         self.shared.lookups.on_commit(committer, id, offsets, records);
         offsets::mark_known_partitions(offsets, records, cx.image);
+        if let Some(pattern) = group.and_then(Group::pattern) {
+            offsets::mark_pattern(&pattern, records);
+        }
+
         self.admit_offsets(id, offsets, records, request, cx)
     }
 

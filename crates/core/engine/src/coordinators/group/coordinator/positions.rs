@@ -3,6 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_extension::positions::HeldTopic;
 use ottla_protocol::ids::{LogId, TopicId};
 
@@ -12,6 +13,10 @@ use crate::context::Context;
 use crate::coordinators::group::share::Share;
 use crate::coordinators::survey::{Survey, logs_of};
 use crate::metadata::{Image, OFFSETS_TOPIC, coordinator_log};
+use crate::primitives::regex::Regex;
+
+/// Comparing this many topic names with a subscription costs about as much as visiting a group.
+const NAMES_PER_ITEM: usize = 16;
 
 impl GroupCoordinator {
     /// Adds the groups of one shard to a survey. Returns `false` if the shard is not active, or the step has done
@@ -23,9 +28,9 @@ impl GroupCoordinator {
 
 impl Groups<'_> {
     fn survey(&mut self, survey: &mut Survey<'_>, cx: &Context<'_>) -> bool {
-        let is_for_all = survey.topics().any(|topic| topic.hold.is_for_all);
+        let open_count = survey.topics().filter(|topic| topic.hold.is_open()).count();
         let named_count: usize = survey.topics().map(|topic| topic.hold.named.len()).sum();
-        let visited_count = if is_for_all { self.state.groups.len() } else { 0 };
+        let visited_count = self.state.groups.len() * open_count.div_ceil(NAMES_PER_ITEM);
         if self.pacer.spend(1 + named_count + visited_count, cx.now.mono).is_err() {
             return false;
         }
@@ -37,27 +42,52 @@ impl Groups<'_> {
             }
         }
 
-        if is_for_all {
+        if open_count > 0 {
             for (id, group) in self.state.groups.iter() {
-                for topic_id in consumed_topics(group, cx.image) {
-                    if let Some(topic) = survey.held_for(id, topic_id) {
-                        add_group(survey, topic, id, Some(group), cx.image);
-                    }
-                }
+                add_where_included(survey, id, group, cx);
             }
         }
         true
     }
 }
 
-/// Returns the topics in which a group has a position, or which it is known to consume without one.
-fn consumed_topics(group: &Group, image: &Image) -> Vec<TopicId> {
+/// Adds a group to the topics that it consumes, and whose holds include it.
+fn add_where_included(survey: &mut Survey<'_>, id: &Arc<str>, group: &Group, cx: &Context<'_>) {
+    let idle_ms = group.idle_ms(cx);
+    for topic_id in consumed_topics(group, survey, cx.image) {
+        let Some((held, topic)) = survey.topic(topic_id).zip(cx.image.topics.by_id(topic_id)) else { continue };
+        if held.hold.includes(id, idle_ms(&topic.name)) {
+            add_group(survey, held, id, Some(group), cx.image);
+        }
+    }
+}
+
+/// Returns the topics in which a group has a position, and those of the survey that it consumes without one.
+fn consumed_topics(group: &Group, survey: &Survey<'_>, image: &Image) -> OrdSet<TopicId> {
     if let Some(share) = group.members.get::<Share>() {
         return share.topics_with_state().into_iter().collect();
     }
 
+    // A group that never commits would keep all records for good.
+    if group.offsets.is_empty() {
+        return OrdSet::new();
+    }
+
     let names = group.offsets.iter().map(|(name, _)| &**name).chain(group.offsets.uncommitted_topics());
-    names.filter_map(|name| Some(image.topics.by_name(name)?.id)).collect()
+    let mut topics = OrdSet::from_iter(names.filter_map(|name| Some(image.topics.by_name(name)?.id)));
+
+    let is_subscribed = group.members.subscription_filter();
+    let stored_pattern = if group.members.is_empty() { group.offsets.pattern() } else { None };
+    let mut pattern = stored_pattern.and_then(|pattern| Regex::new(pattern).ok());
+
+    for topic in survey.topics().filter_map(|held| image.topics.by_id(held.id)) {
+        // A match that takes too long counts as one, because that keeps records.
+        let matches = pattern.as_mut().is_some_and(|pattern| pattern.is_match(&topic.name) != Some(false));
+        if matches || is_subscribed(&topic.name) {
+            topics.insert(topic.id);
+        }
+    }
+    topics
 }
 
 /// Adds a group's position in each partition of `topic`. Where it has none, it needs all records.
@@ -68,7 +98,7 @@ fn add_group(survey: &mut Survey<'_>, topic: &HeldTopic, id: &Arc<str>, group: O
 
     for log in logs_of(topic) {
         if with_share_state.is_some_and(|partitions| partitions.contains(&log.partition)) {
-            survey.add_share_group();
+            survey.add_share_group(topic, id);
         } else {
             let committed = group.and_then(|group| group.offsets.get(name, Some(topic.id), log.partition));
             survey.add(log, id, committed.map(|committed| (committed.offset, committed.known_loss)));

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_extension::tags::{BRIEF_RESPONSE_TAG, RESTARTS_TAG};
+use ottla_extension::tags::{BRIEF_RESPONSE_TAG, IDLE_TAG, RESTARTS_TAG};
 use ottla_protocol::messages::OffsetFetchResponse;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::offset_fetch_response::{OffsetFetchResponseGroup, OffsetFetchResponseTopics};
@@ -137,11 +137,24 @@ impl GroupCoordinator {
         });
     }
 
-    /// Adds the restarts of its groups to a brief response.
-    pub(super) fn report_restarts(&self, response: &mut OffsetFetchResponse, cx: &Context<'_>) {
+    /// Adds the restarts and the idle times of its groups to a brief response.
+    pub(super) fn report_activity(&self, response: &mut OffsetFetchResponse, cx: &Context<'_>) {
         BRIEF_RESPONSE_TAG.mark(&mut response.unknown_tagged_fields);
         for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
             self.add_restarts(group, cx);
+            self.add_idle_times(group, cx);
+        }
+    }
+
+    fn add_idle_times(&self, response: &mut OffsetFetchResponseGroup, cx: &Context<'_>) {
+        let Ok(Some(group)) = self.group(&response.group_id, Visibility::Latest, cx) else { return };
+
+        let idle_ms_in = group.idle_ms(cx);
+        for entry in &mut response.topics {
+            let name = cx.image.topics.by_id(entry.topic_id).map_or(entry.name.as_str(), |topic| &topic.name);
+            if let idle_ms @ 1.. = idle_ms_in(name) {
+                IDLE_TAG.write(&idle_ms, &mut entry.unknown_tagged_fields);
+            }
         }
     }
 

@@ -3,13 +3,13 @@
 //! The lag is the high watermark, minus the start offset, minus the records above it that are done (KIP-1226). The
 //! state is read first, from the share coordinator, and then the high watermark, from the partition's leader.
 
-use alloc::collections::VecDeque;
+use alloc::boxed::Box;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_extension::tags::IDLE_TAG;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::fetch::LATEST_TIMESTAMP;
 use ottla_protocol::ids::{LogId, PartitionId, TopicId};
 use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::describe_share_group_offsets_response::{
@@ -17,46 +17,21 @@ use ottla_protocol::messages::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponsePartition as PartitionResult,
     DescribeShareGroupOffsetsResponseTopic as TopicResult,
 };
-use ottla_protocol::messages::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, RequestBody, ResponseBody,
-};
+use ottla_protocol::messages::{DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse};
 
 use super::GroupCoordinator;
-use super::list_offsets::{self, ListedOffsets};
+use super::backlogs::Purpose;
+use super::lag_responses::PendingLag;
 use super::reads::Visibility;
 use super::share::check_enabled;
-use crate::api::ENTRIES_PER_STEP;
-use crate::calls::leader_calls::{CallItem, LeaderCalls};
 use crate::calls::persister::{OffsetsEntry, SharePartitionKey, StateOperation, StateOutcome, StateRequester};
-use crate::config::NodeConfig;
-use crate::context::{Context, PartialResponses, Timer};
+use crate::context::Context;
 use crate::coordinators::group::share::{Share, ShareGroup};
-use crate::interface::input::{Request, RequestId};
-use crate::interface::peer::{CallId, Link};
+use crate::interface::input::Request;
 use crate::metadata::Image;
-use crate::primitives::time::Mono;
 
 /// How long a query is retried while the partition's leadership is moving.
 const RETRY_TIMEOUT_MS: i64 = 500;
-
-/// The requests in progress.
-#[derive(Debug, Default)]
-pub(super) struct LagQueries {
-    responses: PartialResponses<RequestId, DescribeShareGroupOffsetsResponse>,
-    calls: LeaderCalls<EndOffsetQuery>,
-}
-
-/// A share-partition that waits for its partition's high watermark.
-#[derive(Debug)]
-struct EndOffsetQuery {
-    entry: OffsetsEntry,
-    log: LogId,
-    topic: Arc<str>,
-    /// The result, without its lag.
-    result: PartitionResult,
-    delivery_complete_count: i32,
-    deadline: Mono,
-}
 
 impl GroupCoordinator {
     pub(super) fn describe_share_offsets(
@@ -74,7 +49,15 @@ impl GroupCoordinator {
         for (group_index, requested) in body.groups.iter().enumerate() {
             let found = self.group(&requested.group_id, Visibility::Latest, cx);
             let group = found.ok().flatten().and_then(|group| group.members.get::<Share>());
-            let topics = found.map(|_| unknown_offsets(requested, group, cx.image)).unwrap_or_default();
+            let mut topics = found.map(|_| unknown_offsets(requested, group, cx.image)).unwrap_or_default();
+            if let Ok(Some(group)) = found {
+                let idle_ms_in = group.idle_ms(cx);
+                for topic in &mut topics {
+                    if let idle_ms @ 1.. = idle_ms_in(&topic.topic_name) {
+                        IDLE_TAG.write(&idle_ms, &mut topic.unknown_tagged_fields);
+                    }
+                }
+            }
 
             let id: Arc<str> = requested.group_id.as_str().into();
             for (topic_index, topic) in topics.iter().enumerate() {
@@ -121,69 +104,11 @@ impl GroupCoordinator {
         let delivery_complete_count = state.delivery_complete_count;
         match cx.image.topics.by_id(log.topic_id) {
             Some(topic) if result.start_offset >= 0 && delivery_complete_count >= 0 => {
-                let topic = topic.name.clone();
                 let deadline = cx.now.mono.plus_ms(RETRY_TIMEOUT_MS);
-                lag.calls.push(EndOffsetQuery { entry, log, topic, result, delivery_complete_count, deadline });
+                let pending = Box::new(PendingLag { entry, result, delivery_complete_count, deadline });
+                self.shared.query_backlog(Purpose::ShareLag(pending), log, topic.name.clone());
             }
             Some(_) | None => lag.complete(entry, result, Ok(-1), cx),
-        }
-    }
-
-    /// Sends the queued queries for high watermarks.
-    pub(crate) fn send_lag_queries(&mut self, cx: &mut Context<'_>) {
-        if self.shared.lag.calls.has_unsent() {
-            for query in self.shared.lag.calls.send(cx) {
-                self.shared.lag.complete(query.entry, query.result, Err(ErrorCode::LeaderNotAvailable), cx);
-            }
-        }
-    }
-
-    /// Handles a leader's ListOffsets response, or the request's failure (`None`).
-    pub(crate) fn on_end_offsets(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        let ends = ListedOffsets::of(body);
-        let lag = &mut self.shared.lag;
-        for query in lag.calls.complete(call) {
-            match ends.get(&query.topic, query.log.partition) {
-                Ok(end) => {
-                    let done = query.result.start_offset.saturating_add(query.delivery_complete_count.into());
-                    lag.complete(query.entry, query.result, Ok(end.get().saturating_sub(done).max(0)), cx);
-                }
-                Err(code) if code.is_retriable() && cx.now.mono < query.deadline => lag.calls.retry(query, cx),
-                Err(code) => lag.complete(query.entry, query.result, Err(code), cx),
-            }
-        }
-    }
-
-    pub(crate) fn on_lag_timer(&mut self, cx: &mut Context<'_>) {
-        self.shared.lag.calls.on_timer(cx);
-    }
-}
-
-impl LagQueries {
-    pub(super) fn has_unsent(&self) -> bool {
-        self.calls.has_unsent()
-    }
-
-    fn complete(
-        &mut self,
-        entry: OffsetsEntry,
-        result: PartitionResult,
-        lag: Result<i64, ErrorCode>,
-        cx: &mut Context<'_>,
-    ) {
-        let result =
-            PartitionResult { lag: lag.unwrap_or(-1), error_code: lag.err().map_or(0, ErrorCode::code), ..result };
-        let [_, topic, partition] = entry.position;
-        self.update(entry, |group| group.topics[topic].partitions[partition] = result, cx);
-    }
-
-    /// Records the outcome for one partition, and responds if it was the last.
-    fn update(&mut self, entry: OffsetsEntry, record: impl FnOnce(&mut GroupResult), cx: &mut Context<'_>) {
-        if let Some(mut response) =
-            self.responses.add_result(&entry.request, |it| record(&mut it.groups[entry.position[0]]))
-        {
-            response.groups.iter_mut().filter(|group| group.error_code != 0).for_each(|group| group.topics.clear());
-            cx.respond(entry.request, response.into());
         }
     }
 }
@@ -221,26 +146,4 @@ fn unknown_offsets(
 
 fn unknown_offset(partition_index: i32) -> PartitionResult {
     PartitionResult { partition_index, start_offset: -1, lag: -1, ..Default::default() }
-}
-
-impl CallItem for EndOffsetQuery {
-    const LINK: Link = Link::ShareLag;
-    const TIMER: Timer = Timer::ShareLag;
-    const TIMEOUT_MS: i64 = 5_000;
-
-    fn retry_backoff_ms(_config: &NodeConfig) -> i64 {
-        100
-    }
-
-    fn log(&self, _image: &Image) -> Option<LogId> {
-        Some(self.log)
-    }
-
-    fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        queue.drain(..queue.len().min(ENTRIES_PER_STEP)).collect()
-    }
-
-    fn request(batch: &[Self]) -> RequestBody {
-        list_offsets::request(LATEST_TIMESTAMP, batch.iter().map(|query| (&*query.topic, query.log.partition)))
-    }
 }

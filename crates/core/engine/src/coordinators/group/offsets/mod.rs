@@ -7,6 +7,7 @@ mod commit;
 mod expiry;
 mod fetch;
 mod new_partitions;
+mod pattern;
 #[cfg(test)]
 mod tests;
 mod uncommitted;
@@ -26,6 +27,7 @@ pub use commit::{Admission, PendingResponse, admit};
 pub use expiry::{DueOffset, Retention};
 pub use fetch::fetch_response;
 pub use new_partitions::{Membership, mark_known_partitions};
+pub use pattern::mark_pattern;
 pub use uncommitted::TopicNames;
 
 use crate::metadata::Image;
@@ -127,6 +129,8 @@ pub struct Offsets {
     /// The former partition counts of the topics that grew while the group subscribed to them without an offset. Only
     /// its first commit stores them.
     subscribed_partitions: OrdMap<Arc<str>, (TopicId, u32)>,
+    /// See [`Self::pattern`].
+    pattern: Option<String>,
     /// The memory of all tables.
     held_bytes: usize,
 }
@@ -137,6 +141,7 @@ impl Offsets {
     pub fn replay(&mut self, key: &OffsetCommitKey, value: Option<OffsetCommitValue>, record_offset: Offset) {
         let partition = PartitionId::new(key.partition);
         if let Some(value) = value {
+            self.replay_pattern(&value);
             return insert(
                 &mut self.committed,
                 &mut self.held_bytes,
@@ -162,6 +167,8 @@ impl Offsets {
         value: OffsetCommitValue,
         record_offset: Offset,
     ) {
+        self.replay_pattern(&value);
+
         let table = self.pending.entry(producer_id).or_default();
         insert(
             table,
@@ -198,8 +205,9 @@ impl Offsets {
     }
 
     /// Returns the approximate memory of the committed and pending offsets, in bytes.
-    pub(crate) const fn held_bytes(&self) -> usize {
-        self.held_bytes
+    pub(crate) fn held_bytes(&self) -> usize {
+        let subscribed_bytes = self.subscribed_partitions.len() * OFFSET_BYTES;
+        self.held_bytes + self.pattern.as_ref().map_or(0, String::len) + subscribed_bytes
     }
 
     /// Returns by how many bytes the committed offsets grow, at most, once `records` have taken effect.

@@ -28,6 +28,7 @@ fn a_proposal_counts_only_in_its_role() {
         (Proposer::Pruning, [true, false]),
         (Proposer::Repair, [true, false]),
         (Proposer::Leader, [false, true]),
+        (Proposer::LeaderRetention, [false, true]),
         (Proposer::Tiering, [true, true]),
     ] {
         let is_accepted = |conditions| {
@@ -52,6 +53,24 @@ fn a_proposal_outlasts_the_high_watermark_a_failure_and_an_election() {
     apply(&mut bounds, BoundsReport::Saved { start: at(15) });
     assert_eq!([bounds.start(), bounds.local_start()], [at(15); 2]);
     assert!(!bounds.is_save_due(elected));
+}
+
+#[test]
+fn only_the_deletions_that_include_a_trim_are_erased() {
+    let mut bounds = LogBounds::default();
+    let mut follow = |erased_below, start| {
+        bounds.propose(Proposer::Leader, at(erased_below), FOLLOWER);
+        bounds.propose(Proposer::LeaderRetention, at(start), FOLLOWER);
+        assert_eq!(bounds.begin_save(FOLLOWER), Some(at(start)));
+
+        let cause = bounds.pending_cause();
+        apply(&mut bounds, BoundsReport::Saved { start: at(start) });
+        cause
+    };
+
+    assert_eq!(follow(0, 2), DeletionCause::Retention);
+    assert_eq!(follow(3, 5), DeletionCause::Trim);
+    assert_eq!(follow(3, 7), DeletionCause::Retention);
 }
 
 #[test]

@@ -136,6 +136,8 @@ fn a_group_returns_after_the_promotion_unless_it_has_read_new_records() {
     running.mirroring.testbed.bucket = None;
     running.mirroring.switch_over().unwrap();
 
+    // The group may have been stopped during a later commit.
+    running.commit(DESTINATION, running.committed());
     let plan = running.plan(Side::Source).unwrap();
     assert_eq!(Vec::from_iter(plan.offsets.values().map(|commit| commit.offset)), [running.committed()]);
     running.execute(async move |world| ottla_mirror::apply_move(world, &plan).await).unwrap();
