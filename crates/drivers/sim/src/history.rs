@@ -11,6 +11,7 @@ mod transaction;
 use std::fmt;
 use std::sync::Arc;
 
+use ottla_config::topic::hold::Hold;
 use ottla_protocol::ids::{LogId, TopicId};
 
 pub use self::circumstances::{Circumstances, Expiration, FaultWindow, FsyncLoss, MachineFault, Retention};
@@ -309,15 +310,15 @@ pub struct History {
     pub dead_letters: Vec<DeadLetter>,
     /// What retention has deleted from the topics in which it waits for groups, in the order of time.
     pub held_expirations: Vec<HeldExpiration>,
-    /// The partitions whose retention is held, each with the groups that its topic names.
-    pub holds: Vec<(Tp, Vec<String>)>,
+    /// The partitions whose retention is held, each with its topic's hold.
+    pub holds: Vec<(Tp, Hold)>,
     /// The partitions that were added to a topic, each with the time of the first request for it, in µs.
     pub added_partitions: Vec<(LogId, u64)>,
     /// What may excuse an operation, and how often it has. See [`Self::exempts`].
     pub excuses: Excuses,
 }
 
-/// A deletion by retention from one replica of a topic with `ottla.retention.hold.groups`.
+/// A deletion by retention from one replica of a topic with a hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HeldExpiration {
     /// The partition.

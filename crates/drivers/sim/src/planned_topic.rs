@@ -32,7 +32,7 @@ impl PlannedTopic {
 
     /// Returns the groups for which retention waits.
     pub(crate) fn hold(&self) -> Option<Hold> {
-        let (_, groups) = self.configs.iter().find(|(name, _)| *name == HOLD_GROUPS)?;
+        let groups = self.configs.iter().find(|(name, _)| *name == HOLD_GROUPS).map_or("", |(_, groups)| groups);
         Hold::parse(groups, self.setting(HOLD_ACTIVE_MS).map_or(0, i64::unsigned_abs))
     }
 

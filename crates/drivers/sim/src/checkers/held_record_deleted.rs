@@ -1,10 +1,12 @@
-//! Detects `held-record-deleted`: retention deleted a record that a group, which the topic names in
-//! `ottla.retention.hold.groups`, had not committed or finished (ADR 0048).
+//! Detects `held-record-deleted`: retention deleted a record that a group of the topic's hold had not committed or
+//! finished (ADR 0048).
 //!
 //! That holds on every replica, unless DeleteRecords covered the record, or a broker has deleted it while its disk was
 //! nearly full.
 
 use std::ops::Range;
+
+use ottla_config::topic::hold::{ACTIVE_MS, Hold};
 
 use super::Anomaly;
 use super::retention_overreach::{acknowledged, deleted_up_to};
@@ -23,15 +25,15 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// Judges each record by its first deletion, if it has one. The groups only get further, so later ones are no worse.
 fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly> {
-    let (_, groups) = history.holds.iter().find(|(held, _)| held == tp)?;
+    let (_, hold) = history.holds.iter().find(|(held, _)| held == tp)?;
     let expirations = Vec::from_iter(history.held_expirations.iter().filter(|expiration| expiration.tp == *tp));
 
     let records = acknowledged(history, tp);
     let trimmed_end = deleted_up_to(&history.operations, tp);
-    for group in groups {
+    for (group, since) in awaited_groups(history, tp, hold) {
         let passed = Vec::from_iter(expirations.iter().map(|expiration| passed_offsets(history, group, expiration)));
 
-        for (offset, record) in records.range(trimmed_end..) {
+        for (offset, record) in records.range(trimmed_end..).filter(|(_, record)| record.sent_at >= since) {
             let deletion = expirations.iter().zip(&passed).find(|(expiration, _)| expiration.start_offset > *offset);
             let premature = deletion.filter(|(_, passed)| {
                 !passed.iter().any(|offsets| offsets.contains(offset))
@@ -53,6 +55,25 @@ fn check_partition(history: &History, tp: &Tp, log: &FinalLog) -> Option<Anomaly
     }
 
     None
+}
+
+/// Returns the groups for which retention has to wait, each with the time of the first records that it keeps for them.
+/// A group that the hold does not name counts from its first commit.
+fn awaited_groups<'a>(history: &'a History, tp: &Tp, hold: &'a Hold) -> Vec<(&'a str, u64)> {
+    let mut groups = Vec::from_iter(hold.named.iter().map(|group| (group.as_str(), 0)));
+    if hold.has_list() || hold.max_idle_ms < Some(ACTIVE_MS) {
+        return groups;
+    }
+
+    for op in history.operations.iter().filter(|op| op.outcome == Outcome::Ok) {
+        if let OpKind::Commit { group, tp: committed, .. } = &op.kind
+            && committed == tp
+            && groups.iter().all(|(known, _)| **known != **group)
+        {
+            groups.push((group, op.completed));
+        }
+    }
+    groups
 }
 
 /// Returns the offsets that the group may have been done with by the time of `expiration`.

@@ -17,7 +17,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
         let deleted_to = deleted_up_to(&history.operations, tp);
-        for (offset, Acknowledged { timestamp, at }) in acknowledged(history, tp).range(deleted_to..) {
+        for (offset, Acknowledged { timestamp, at, .. }) in acknowledged(history, tp).range(deleted_to..) {
             if history.exempts_invalidated(NAME, tp, *offset, *at) {
                 continue;
             }
@@ -75,6 +75,8 @@ pub(super) fn deleted_up_to<'a>(operations: impl IntoIterator<Item = &'a Operati
 /// A record that its producer knows to be stored.
 pub(super) struct Acknowledged {
     pub(super) timestamp: i64,
+    /// When the producer sent it, in µs of simulation time.
+    pub(super) sent_at: u64,
     /// When the producer learned that, in µs of simulation time.
     pub(super) at: u64,
 }
@@ -88,7 +90,7 @@ pub(super) fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, Acknowledg
     for (op, _, values, base) in sends {
         let Some(base) = base else { continue };
         for (offset, (_, timestamp)) in (base..).zip(values) {
-            records.insert(offset, Acknowledged { timestamp: *timestamp, at: op.completed });
+            records.insert(offset, Acknowledged { timestamp: *timestamp, sent_at: op.invoked, at: op.completed });
         }
     }
     records

@@ -77,7 +77,7 @@ impl Simulation {
 
     fn record_held_expirations(&mut self, tp: &Tp, log: LogId) {
         let Some(hold) = self.plan.topic(&tp.topic).and_then(PlannedTopic::hold) else { return };
-        self.history.holds.push((tp.clone(), Vec::from_iter(hold.named)));
+        self.history.holds.push((tp.clone(), hold));
 
         for (machine, expirations) in self.machines.iter().map(|it| &it.expirations).enumerate() {
             for &Expiration { start_offset, at, .. } in expirations.iter().filter(|it| it.log == log) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_config::topic::hold::{ALL_GROUPS, HOLD_ACTIVE_MS, HOLD_GROUPS};
+use ottla_config::topic::hold::{ACTIVE_MS, ALL_GROUPS, HOLD_ACTIVE_MS, HOLD_GROUPS};
 use ottla_storage::CrashKind;
 
 use super::features::{Feature, Features};
@@ -62,7 +62,7 @@ impl Plan {
         let mut topics = topics_of(seed, features);
         let tiering = has(Feature::Tiering).then(|| PlannedTiering::of(seed, &mut topics));
         if has(Feature::HeldRetention) {
-            hold_retention(seed, has(Feature::ShareGroup), &mut topics);
+            hold_retention(seed, features, &mut topics);
         }
 
         let group = PlannedGroup::of(seed);
@@ -196,8 +196,15 @@ fn topics_of(seed: u64, features: &Features) -> Vec<PlannedTopic> {
     topics
 }
 
+/// The features with which a group can lose all its offsets, so that only a list still makes retention wait for it.
+const GROUP_LOSSES: [Feature; 3] = [Feature::DeletedGroups, Feature::DroppedFsyncs, Feature::UnflushedLosses];
+
 /// Gives the topics that are not compacted a retention that their groups often fall behind, and makes it wait for them.
-fn hold_retention(seed: u64, has_share_group: bool, topics: &mut [PlannedTopic]) {
+fn hold_retention(seed: u64, features: &Features, topics: &mut [PlannedTopic]) {
+    let has_share_group = features.has(Feature::ShareGroup);
+    let may_lose_group = GROUP_LOSSES.into_iter().any(|feature| features.has(feature));
+    let has_default_hold = !may_lose_group && Random::stream(seed, "default hold").chance(1, 2);
+
     let mut random = Random::stream(seed, "holds");
     for topic in topics.iter_mut().filter(|topic| !topic.is_compacted()) {
         let mut groups = vec![CONSUMER_GROUP];
@@ -210,6 +217,11 @@ fn hold_retention(seed: u64, has_share_group: bool, topics: &mut [PlannedTopic])
         let min_ms = topic.setting("local.retention.ms").map_or(1, i64::unsigned_abs);
         topic.configs.retain(|(name, _)| *name != "retention.ms");
         topic.configs.push(("retention.ms", (min_ms + random.below(1_000)).to_string()));
+        if has_default_hold {
+            topic.configs.push((HOLD_ACTIVE_MS, ACTIVE_MS.to_string()));
+            continue;
+        }
+
         topic.configs.push((HOLD_GROUPS, groups.join(",")));
         if random.chance(1, 4) {
             topic.configs.push((HOLD_ACTIVE_MS, random.between(500, 10_000).to_string()));

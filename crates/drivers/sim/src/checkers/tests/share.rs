@@ -193,7 +193,7 @@ fn a_loss_excuses_only_the_offsets_that_the_group_had_reached() {
 #[test]
 fn retention_deletes_a_held_job_that_is_delivered_but_not_finished() {
     let is_reported = |operations: &[Operation]| {
-        let holds = vec![(tp(0), vec![SHARE_GROUP.to_owned()])];
+        let holds = vec![(tp(0), ottla_config::topic::hold::Hold::parse(SHARE_GROUP, 0).unwrap())];
         let held_expirations = vec![HeldExpiration { tp: tp(0), machine: 0, start_offset: 1, at: 5000 }];
         anomalies(&History { holds, held_expirations, ..queue(operations) }).contains(&"held-record-deleted")
     };

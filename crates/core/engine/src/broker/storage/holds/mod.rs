@@ -60,6 +60,8 @@ pub(crate) struct Holds {
 
 #[derive(Debug, Default)]
 struct HeldLog {
+    /// The high watermark when the last query began. Its answer lacks the groups that have appeared since then.
+    queried_end: Offset,
     /// The slowest group according to the latest query, if this broker leads.
     group: Option<Arc<str>>,
     /// The size of the records that ordinary retention would have deleted.
@@ -122,6 +124,10 @@ impl Holds {
         }
 
         self.has_overdue_log = false;
+        for (log, held) in self.logs.iter_mut() {
+            held.queried_end = replicas.get(*log).map_or(Offset::ZERO, Replica::high_watermark);
+        }
+
         if topics.is_empty() {
             self.count_held_bytes(replicas, cx);
             return Vec::new();
@@ -170,7 +176,7 @@ impl Holds {
                 held.group = position.flatten().map(|position| Arc::clone(&position.group));
                 let below = match position {
                     Some(Some(position)) => position.offset.unwrap_or(Offset::ZERO),
-                    Some(None) => replica.high_watermark(),
+                    Some(None) => held.queried_end,
                     None => Offset::ZERO,
                 };
 
