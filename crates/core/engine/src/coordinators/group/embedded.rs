@@ -64,14 +64,13 @@ pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, versio
     consumer::encode(&message, version).ok()
 }
 
-/// Resolves topic names to ids, skipping topics that do not exist.
+/// Resolves topic names to ids. Skips the partitions that do not exist, as after their topic was re-created.
 fn partitions<'a>(named: impl Iterator<Item = (&'a str, &'a [i32])>, topics: &Topics) -> Partitions {
     let mut partitions = Partitions::new();
     for (name, ids) in named {
-        if !ids.is_empty()
-            && let Some(topic) = topics.by_name(name)
-        {
-            partitions.entry(topic.id).or_default().extend(ids.iter().copied().map(PartitionId::new));
+        let Some(topic) = topics.by_name(name) else { continue };
+        for id in ids.iter().copied().map(PartitionId::new).filter(|id| topic.partition(*id).is_some()) {
+            partitions.entry(topic.id).or_default().insert(id);
         }
     }
 

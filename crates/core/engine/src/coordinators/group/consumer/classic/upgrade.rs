@@ -4,8 +4,10 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::consumer::PROTOCOL_TYPE;
+use ottla_protocol::ids::{LogId, TopicId};
 use ottla_protocol::messages::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupMemberMetadataValue, GroupMetadataValue};
@@ -24,6 +26,8 @@ struct ConvertedMember {
     member_id: String,
     metadata: ConsumerGroupMemberMetadataValue,
     assigned: Partitions,
+    /// The partitions that it owned when it last joined.
+    reported: Partitions,
 }
 
 impl ConsumerGroup {
@@ -73,15 +77,28 @@ impl ConsumerGroup {
     }
 
     /// Adds the converted members with their current partitions, using the classic generation as the epoch.
-    fn adopt(&mut self, epoch: i32, converted: Vec<ConvertedMember>, cx: &Context<'_>, out: &mut Outcome) {
-        for ConvertedMember { member_id, metadata, assigned } in converted {
-            let held = assigned.iter().map(|(topic, ids)| (*topic, ids.iter().map(|id| (*id, epoch)).collect()));
+    ///
+    /// The classic assignments need not give each partition one owner, even in a stable group (KAFKA-21684). In a
+    /// cooperative rebalance, a partition that moves is in none of them, while its old owner is still revoking it.
+    fn adopt(&mut self, epoch: i32, mut converted: Vec<ConvertedMember>, cx: &Context<'_>, out: &mut Outcome) {
+        let mut taken = OrdSet::new();
+        let mut has_overlap = false;
+        for member in &mut converted {
+            has_overlap |= take_free(&mut member.assigned, &mut taken);
+        }
+        let is_complete = !has_overlap && covers_subscriptions(&taken, &converted, cx);
+
+        let with_epoch = |partitions: &Partitions| -> AssignmentWithEpochs<TopicId> {
+            partitions.iter().map(|(topic, ids)| (*topic, ids.iter().map(|id| (*id, epoch)).collect())).collect()
+        };
+        for ConvertedMember { member_id, metadata, assigned, reported: mut revoking } in converted {
+            take_free(&mut revoking, &mut taken);
             let current = CurrentAssignment {
                 epoch,
                 previous_epoch: epoch,
-                state: MemberState::Stable,
-                assigned: held.collect(),
-                revoking: AssignmentWithEpochs::new(),
+                state: if revoking.is_empty() { MemberState::Stable } else { MemberState::UnrevokedPartitions },
+                assigned: with_epoch(&assigned),
+                revoking: with_epoch(&revoking),
             };
 
             self.update(Update::Member(&member_id, Some(metadata)), out);
@@ -89,10 +106,31 @@ impl ConsumerGroup {
             self.update(Update::Current(&member_id, Some(&current)), out);
         }
 
-        self.update(Update::Epoch(Some((epoch, Consumer::metadata_hash(self, cx)))), out);
+        // A group epoch above that of the assignment calls for a new one.
+        let group_epoch = if is_complete { epoch } else { epoch.saturating_add(1) };
+        self.update(Update::Epoch(Some((group_epoch, Consumer::metadata_hash(self, cx)))), out);
         self.update(Update::AssignmentEpoch(Some((epoch, cx.now.wall))), out);
         self.on_loaded(cx);
     }
+}
+
+/// Drops the `partitions` that are already taken, and takes the others. Returns whether it has dropped any.
+fn take_free(partitions: &mut Partitions, taken: &mut OrdSet<LogId>) -> bool {
+    let mut has_dropped = false;
+    partitions.retain(|&topic_id, ids| {
+        let count = ids.len();
+        ids.retain(|&partition| taken.insert(LogId { topic_id, partition }));
+        has_dropped |= ids.len() < count;
+        !ids.is_empty()
+    });
+    has_dropped
+}
+
+/// Returns whether `assigned` has every partition to which a member subscribes.
+fn covers_subscriptions(assigned: &OrdSet<LogId>, members: &[ConvertedMember], cx: &Context<'_>) -> bool {
+    let names = OrdSet::from_iter(members.iter().flat_map(|member| &member.metadata.subscribed_topic_names));
+    let mut topics = names.into_iter().filter_map(|name| cx.topics.by_name(name));
+    topics.all(|topic| topic.iter().all(|(partition, _)| assigned.contains(&LogId { topic_id: topic.id, partition })))
 }
 
 fn ineligible(id: &str, why: &str) -> ApiError {
@@ -120,6 +158,8 @@ fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> R
 
 fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<ConvertedMember, &'static str> {
     let (_, subscription) = embedded::subscription(&member.subscription).ok_or(embedded::MALFORMED)?;
+    let reported = embedded::owned(&subscription, cx.topics);
+
     let mut names = subscription.topics;
     names.sort_unstable();
     names.dedup();
@@ -144,5 +184,5 @@ fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<
     };
 
     let assigned = embedded::assignment(&member.assignment, cx.topics)?;
-    Ok(ConvertedMember { member_id: member.member_id.clone(), metadata, assigned })
+    Ok(ConvertedMember { member_id: member.member_id.clone(), metadata, assigned, reported })
 }

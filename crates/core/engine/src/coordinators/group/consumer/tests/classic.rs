@@ -173,6 +173,57 @@ fn classic_group_upgrades_one_member_at_a_time() {
     assert_eq!(heartbeat(&mut harness, "old", 8), ErrorCode::UnknownMemberId);
 }
 
+/// Returns the record of a classic group whose members are assigned these partitions of `a`.
+fn record_with(harness: &Harness, assignments: &[&[i32]]) -> GroupMetadataValue {
+    let mut record = record(harness);
+    let template = record.members.remove(0);
+    for (index, ids) in assignments.iter().enumerate() {
+        let assigned = [(harness.topic("a"), ids.iter().copied().map(PartitionId::new).collect())];
+        let assignment = embedded::encode_assignment(&assigned.into(), harness.context().topics, 1).unwrap();
+        record.members.push(MemberMetadata { member_id: alloc::format!("m{index}"), assignment, ..template.clone() });
+    }
+    record
+}
+
+#[test]
+fn an_upgrade_rebalances_unless_each_partition_has_one_owner() {
+    let cases: [(&[&[i32]], _); 4] = [
+        (&[&[0], &[1]], ErrorCode::None),
+        (&[&[0, 5], &[1, 6]], ErrorCode::None),
+        (&[&[0], &[]], ErrorCode::RebalanceInProgress),
+        (&[&[0, 1], &[1]], ErrorCode::RebalanceInProgress),
+    ];
+    for (assignments, expected) in cases {
+        let mut harness = Harness::new(&[("a", 2)]);
+        let record = record_with(&harness, assignments);
+        upgrade(&mut harness, record).unwrap();
+
+        let held = harness.group.durable.members.values().flat_map(|member| member.current.assigned.values());
+        assert!(held.map(|ids| ids.len()).sum::<usize>() <= 2, "{assignments:?}");
+        assert_eq!(heartbeat(&mut harness, "m0", 7), expected, "{assignments:?}");
+    }
+}
+
+#[test]
+fn a_partition_that_a_cooperative_member_is_revoking_gets_no_second_owner() {
+    let mut harness = Harness::new(&[("a", 2)]);
+    let owning = |partitions: &[i32]| {
+        let owned = TopicPartition { topic: "a".into(), partitions: partitions.into(), ..Default::default() };
+        subscription_bytes(&["a"], vec![owned])
+    };
+
+    let mut record = record_with(&harness, &[&[0]]);
+    record.members[0].subscription = owning(&[0, 1]);
+    upgrade(&mut harness, record).unwrap();
+
+    let response = harness.join("new", &["a"]);
+    assert_eq!(harness.assigned(&response), Some(owned(&[])));
+
+    join_classic(&mut harness, 9, &join_request("m0", owning(&[0])));
+    let response = harness.heartbeat("new", response.member_epoch, None);
+    assert_eq!(harness.assigned(&response).unwrap()["a"].len(), 1);
+}
+
 #[test]
 fn group_downgrades_when_only_classic_members_remain() {
     let mut harness = Harness::new(&[("a", 2)]);
