@@ -47,6 +47,10 @@ impl Transactions<'_> {
                 self.shared.with_environment(cx, |env| operation.action.apply(current, env))
             };
 
+            let may_have_forgotten = entry.loaded_from.is_some_and(|offset| {
+                cx.image.partition(self.log).is_some_and(|it| it.losses.may_have_lost_transactions_after(offset))
+            });
+
             match result {
                 Err(ErrorCode::ConcurrentTransactions) if cx.now.mono < deadline => {
                     entry.parked.push_front((deadline, operation));
@@ -62,15 +66,16 @@ impl Transactions<'_> {
                         self.shared.respond_unchanged(operation.reply, current, cx);
                     }
                 }
+                // The open transaction may be among the lost records, and no marker would commit its writes.
+                Ok(Transition::Write(next)) if may_have_forgotten && next.is_empty_commit() => {
+                    self.reject(id, &operation, InvalidTxnState, cx);
+                }
                 Ok(Transition::Write(mut next)) => {
-                    if matches!(operation.action, Action::Init { .. })
-                        && let Some(offset) = entry.loaded_from.take()
-                        && cx
-                            .image
-                            .partition(self.log)
-                            .is_some_and(|it| it.losses.may_have_lost_transactions_after(offset))
-                    {
-                        next.skip_forgotten_epochs();
+                    if matches!(operation.action, Action::Init { .. }) {
+                        entry.loaded_from = None;
+                        if may_have_forgotten {
+                            next.skip_forgotten_epochs();
+                        }
                     }
 
                     entry.record_owner(&operation);

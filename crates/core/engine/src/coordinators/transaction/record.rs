@@ -17,6 +17,9 @@ use ottla_protocol::wire::EncodeError;
 use super::state::Transaction;
 use crate::coordinators::shard::Record;
 
+/// `LastProducerEpoch`, an `int16`, which Apache Kafka has added after 4.4 (KAFKA-20357).
+const LAST_EPOCH_TAG: u32 = 4;
+
 /// A record of `__transaction_state`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct TransactionRecord {
@@ -73,13 +76,24 @@ fn set_tagged_fields(value: &mut TransactionLogValue, transaction: &Transaction)
     value.next_producer_epoch = transaction.next_producer_epoch.map_or(-1, ProducerEpoch::get);
     value.client_transaction_version = transaction.version;
 
+    if let Some(last) = transaction.last_producer {
+        value.unknown_tagged_fields.push(LAST_EPOCH_TAG, Bytes::copy_from_slice(&last.epoch.get().to_be_bytes()));
+    }
     if !transaction.topic_ids.is_empty() {
         TOPIC_IDS_TAG.write(&transaction.topic_ids.iter().copied().collect(), &mut value.unknown_tagged_fields);
     }
 }
 
+/// The record has only the epoch. One that is above the current epoch belongs to the replaced producer id.
+fn last_producer(value: &TransactionLogValue) -> Option<ProducerIdAndEpoch> {
+    let epoch = i16::from_be_bytes(value.unknown_tagged_fields.get(LAST_EPOCH_TAG)?[..].try_into().ok()?);
+    let id = if epoch > value.producer_epoch { value.previous_producer_id } else { value.producer_id };
+    (id >= 0 && epoch >= 0).then(|| ProducerIdAndEpoch::new(id, epoch))
+}
+
 fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
     let topic_ids = OrdSet::from_iter(TOPIC_IDS_TAG.read(&value.unknown_tagged_fields).unwrap_or_default());
+    let last_producer = last_producer(&value);
     let status = value.transaction_status;
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
@@ -96,7 +110,7 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
         previous_producer_id: ProducerId::from_wire(value.previous_producer_id),
         next_producer_id: if has_next_producer { ProducerId::from_wire(value.next_producer_id) } else { None },
         next_producer_epoch: if has_next_producer { next_producer_epoch } else { None },
-        last_producer: None,
+        last_producer,
         timeout_ms: value.transaction_timeout_ms,
         partitions: topics
             .into_iter()

@@ -46,8 +46,7 @@ pub(crate) struct Transaction {
     /// The epoch that goes with `next_producer_id`, if it is not 0. Only Apache Kafka sets it, for a producer that has
     /// restarted and kept its open transaction (KIP-939).
     pub(super) next_producer_epoch: Option<ProducerEpoch>,
-    /// The id and epoch before the last bump, if the producer may still hold them (KIP-360). Not persisted, as in
-    /// Kafka.
+    /// The id and epoch before the last bump, if the producer may still hold them (KIP-360).
     pub(super) last_producer: Option<ProducerIdAndEpoch>,
     pub(super) timeout_ms: i32,
     /// The partitions of the open or prepared transaction.
@@ -203,6 +202,11 @@ impl Transaction {
         Ok(Transition::Write(next))
     }
 
+    /// Returns whether a commit without any partition has been prepared.
+    pub(super) fn is_empty_commit(&self) -> bool {
+        self.state == TransactionState::PrepareCommit && self.partitions.is_empty()
+    }
+
     pub(super) fn includes(&self, topic: &str, partition: PartitionId) -> bool {
         self.partitions.get(topic).is_some_and(|ids| ids.contains(&partition))
     }
@@ -235,6 +239,12 @@ impl Transaction {
         env: &mut Environment<'_>,
     ) -> Result<Transition, ErrorCode> {
         if self.has_ended_with_bump(producer) {
+            // A producer never asks for a commit after its own abort, so the coordinator has aborted the transaction.
+            // Applications recover from this error, but not from INVALID_TXN_STATE (KAFKA-20785).
+            let decided = self.state.completed_result().or_else(|| self.state.prepared_result());
+            if result == TransactionResult::Commit && decided == Some(TransactionResult::Abort) {
+                return Err(ErrorCode::ProducerFenced);
+            }
             return self.retry_end(result);
         }
 
@@ -242,11 +252,7 @@ impl Transaction {
         // check then returns CONCURRENT_TRANSACTIONS, so the request waits for the markers.
         self.check_writer(producer)?;
 
-        if self.state != TransactionState::Ongoing && result == TransactionResult::Commit {
-            return Err(ErrorCode::InvalidTxnState);
-        }
-
-        // Aborting without an open transaction still bumps the epoch, which fences writes that are in flight.
+        // Ending an empty transaction still bumps the epoch, which fences writes that are in flight.
         let next_producer_id = if self.producer.epoch >= MAX_PRODUCER_EPOCH { Some(env.producer_id()?) } else { None };
         Ok(Transition::Write(Self {
             next_producer_id,

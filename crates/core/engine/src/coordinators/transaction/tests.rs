@@ -74,10 +74,18 @@ fn maximum_epoch_is_reserved_for_fencing() {
 #[test]
 fn records_round_trip_the_fields_that_their_version_supports() {
     let prepared = next(with_env(2, |env| open_at_last_epoch().end_with_bump(LAST, Commit, env)));
-    for transaction in [idle_at_last_epoch(), open_at_last_epoch(), prepared.complete(NOW), prepared] {
-        let flexible = Transaction { last_producer: None, ..transaction.clone() };
-        let original =
-            Transaction { previous_producer_id: None, next_producer_id: None, version: 0, ..flexible.clone() };
+    let replaced = next(with_env(2, |env| idle_at_last_epoch().init(Some(LAST), 500, env)));
+    let bumped = next(with_env(2, |env| replaced.init(Some(REPLACEMENT), 500, env)));
+    for transaction in [idle_at_last_epoch(), open_at_last_epoch(), prepared.complete(NOW), prepared, replaced, bumped]
+    {
+        let flexible = transaction.clone();
+        let original = Transaction {
+            previous_producer_id: None,
+            next_producer_id: None,
+            last_producer: None,
+            version: 0,
+            ..flexible.clone()
+        };
         for (is_flexible, expected) in [(true, flexible), (false, original)] {
             let record = TransactionRecord { id: "id".into(), transaction: Some(transaction.clone()), is_flexible };
             let (key, value) = record.encode().unwrap();

@@ -42,7 +42,10 @@ fn retried_end_txn_returns_the_same_result_and_the_opposite_decision_fails() {
         let mut end = |committed| outcome(m.request(producer.end_version(), producer.end_request(committed)));
         let first = end(committed);
         assert!(first.is_ok());
-        assert_eq!([end(committed), end(!committed)], [first, Err(InvalidTxnState)]);
+
+        let is_late_commit = protocol == Protocol::Kip890 && !committed;
+        let error = if is_late_commit { ProducerFenced } else { InvalidTxnState };
+        assert_eq!([end(committed), end(!committed)], [first, Err(error)]);
         assert_eq!(log(&m, "orders", 0).len(), 2);
     }
 }
@@ -61,13 +64,12 @@ fn a_delayed_end_txn_cannot_end_the_next_transaction_with_kip_890() {
 }
 
 #[test]
-fn only_kip_890_can_abort_without_a_transaction() {
+fn only_kip_890_can_commit_or_abort_without_a_transaction() {
     for (protocol, expected) in [(Protocol::Original, Err(InvalidTxnState)), (Protocol::Kip890, Ok(()))] {
         let mut m = test_node(&[]);
         let mut producer = Producer::init(&mut m, protocol);
-        assert_eq!(producer.end(&mut m, true), Err(InvalidTxnState));
-        assert_eq!(producer.end(&mut m, false), expected);
-        assert_eq!(producer.epoch, i16::from(expected.is_ok()));
+        assert_eq!([true, false].map(|committed| producer.end(&mut m, committed)), [expected; 2]);
+        assert_eq!(producer.epoch, 2 * i16::from(expected.is_ok()));
     }
 }
 
