@@ -19,7 +19,7 @@ impl Pending {
     pub(super) const fn next_deadline(&self) -> Option<Mono> {
         match &self.state {
             State::Probing(_, new_voter) | State::CatchingUp(new_voter) => Some(new_voter.deadline),
-            State::Committing(_) => None,
+            State::ProbingUpdate(..) | State::Committing(_) => None,
         }
     }
 }
@@ -28,6 +28,8 @@ impl Pending {
 pub(super) enum State {
     Probing(CallId, NewVoter),
     CatchingUp(NewVoter),
+    /// Waiting for the call to a voter's new address, which has a timeout of its own.
+    ProbingUpdate(CallId, voters_record::Voter),
     /// Waiting for the high watermark to reach this offset.
     Committing(Offset),
 }

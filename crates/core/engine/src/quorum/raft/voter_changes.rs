@@ -6,8 +6,9 @@
 //! | `CatchingUp` | the new voter has caught up, and may join | `Committing`: the new voter set is appended |
 //! | `Probing`, `CatchingUp` | the timeout expires | failed |
 //! | `Committing` | a majority of the new voter set has the record | done |
+//! | `ProbingUpdate` | the voter responds to ApiVersions at its new address | `Committing` |
 //!
-//! Removing or updating a voter starts in `Committing`. A new voter set takes effect as soon as it is appended.
+//! Removing a voter starts in `Committing`. A new voter set takes effect as soon as it is appended.
 
 use alloc::format;
 use alloc::string::String;
@@ -45,6 +46,11 @@ impl VoterChangeError {
     fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into() }
     }
+}
+
+fn unreachable_voter(voter: &voters_record::Voter) -> VoterChangeError {
+    let (host, port) = voter.endpoints.first().map_or(("", 0), |endpoint| (endpoint.host.as_str(), endpoint.port));
+    VoterChangeError::new(ErrorCode::RequestTimedOut, format!("The new voter cannot be reached at {host}:{port}."))
 }
 
 fn key_of(voter: &voters_record::Voter) -> ReplicaKey {
@@ -130,6 +136,11 @@ impl Raft {
                     return Ok(());
                 }
 
+                // Votes go to the stored address, so a majority of wrong ones would end the quorum (KAFKA-20661).
+                if voters[at].endpoints != voter.endpoints {
+                    return self.probe_new_address(change_id, voter);
+                }
+
                 voters[at] = voter;
             }
         }
@@ -194,14 +205,7 @@ impl Raft {
             return Err(VoterChangeError::new(ErrorCode::DuplicateVoter, message));
         }
 
-        let Some(to) = super::listeners::select(&voter.endpoints, &self.setup.listener) else {
-            return Err(VoterChangeError::new(
-                ErrorCode::InvalidRequest,
-                "The request must include a listener for the new voter.",
-            ));
-        };
-
-        let call = self.calls.send(&to, peer::api_versions_request());
+        let call = self.probe(&voter)?;
         let deadline = now.mono.plus_ms(timeout_ms.max(0));
         let new_voter = NewVoter { voter, deadline, ack_when_committed, requested_at: self.log.end_offset() };
         if let Role::Leader(leader) = &mut self.role {
@@ -211,7 +215,44 @@ impl Raft {
         Ok(())
     }
 
-    /// Handles the new voter's ApiVersions response, or a failed request (`None`).
+    fn probe_new_address(&mut self, change_id: u64, voter: voters_record::Voter) -> Result<(), VoterChangeError> {
+        let state = State::ProbingUpdate(self.probe(&voter)?, voter);
+        if let Role::Leader(leader) = &mut self.role {
+            leader.voter_change = Some(Pending { change_id: Some(change_id), state });
+        }
+        Ok(())
+    }
+
+    fn probe(&mut self, voter: &voters_record::Voter) -> Result<CallId, VoterChangeError> {
+        let Some(to) = super::listeners::select(&voter.endpoints, &self.setup.listener) else {
+            let message = "The request must include a listener for the new voter.";
+            return Err(VoterChangeError::new(ErrorCode::InvalidRequest, message));
+        };
+        Ok(self.calls.send(&to, peer::api_versions_request()))
+    }
+
+    /// Stores a voter's new address, if it has responded there.
+    fn finish_update(
+        &mut self,
+        now: Now,
+        change_id: Option<u64>,
+        voter: voters_record::Voter,
+        has_responded: bool,
+        effects: &mut Effects,
+    ) {
+        let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
+        let ready = if has_responded { self.check_ready_for_change() } else { Err(unreachable_voter(&voter)) };
+
+        match ready.and_then(|()| position(&voters, key_of(&voter))) {
+            Ok(at) => {
+                voters[at] = voter;
+                self.append_voters(now, change_id, voters, effects);
+            }
+            Err(error) => self.reject_change(change_id, error),
+        }
+    }
+
+    /// Handles a voter's ApiVersions response, or a failed request (`None`).
     pub(super) fn on_probe_response(
         &mut self,
         now: Now,
@@ -221,6 +262,12 @@ impl Raft {
     ) {
         let kraft_version = self.voters.latest().kraft_version();
         let Role::Leader(Leader { voter_change: pending, .. }) = &mut self.role else { return };
+
+        let is_update = |pending: &mut Pending| matches!(pending.state, State::ProbingUpdate(sent, _) if sent == id);
+        if let Some(Pending { change_id, state: State::ProbingUpdate(_, voter) }) = pending.take_if(is_update) {
+            return self.finish_update(now, change_id, voter, response.is_some(), effects);
+        }
+
         if !matches!(pending, Some(Pending { state: State::Probing(sent, _), .. }) if *sent == id) {
             return;
         }
@@ -229,12 +276,7 @@ impl Raft {
         };
 
         let checked = match response {
-            None => {
-                let endpoint = new_voter.voter.endpoints.first();
-                let (host, port) = endpoint.map_or(("", 0), |e| (e.host.as_str(), e.port));
-                let message = format!("The new voter cannot be reached at {host}:{port}.");
-                Err(VoterChangeError::new(ErrorCode::RequestTimedOut, message))
-            }
+            None => Err(unreachable_voter(&new_voter.voter)),
             Some(response) => {
                 let feature = response.supported_features.iter().find(|feature| feature.name == KRAFT_VERSION);
                 new_voter.voter.k_raft_version_feature = KRaftVersionFeature {

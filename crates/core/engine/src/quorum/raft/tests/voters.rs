@@ -88,6 +88,18 @@ fn operator_cannot_add_a_voter_at_the_address_of_another() {
 }
 
 #[test]
+fn a_voter_gets_a_new_address_only_if_it_can_be_reached_there() {
+    for (host, expected) in [("9", ErrorCode::RequestTimedOut), ("3", ErrorCode::None)] {
+        let mut cluster = dynamic_quorum(0, 3);
+        let endpoint = Endpoint { name: "CONTROLLER".into(), host: host.into(), port: 2, ..Default::default() };
+
+        let number = cluster.change_voters(1, VoterChange::Update(voters::entry(replica(3), [endpoint].into())));
+        cluster.run_until(10_000, |cluster| cluster.changes.contains_key(&number));
+        assert_eq!(cluster.changes[&number], expected.code(), "{host}");
+    }
+}
+
+#[test]
 fn a_spare_that_has_seen_a_vacancy_is_rejected_once_another_has_filled_it() {
     for (size, is_rejected) in [(2, false), (3, true)] {
         let mut cluster = dynamic_quorum(0, size);
