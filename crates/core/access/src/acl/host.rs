@@ -29,11 +29,18 @@ impl HostPattern {
         }
 
         let (address, prefix) = host.split_once('/').map_or((host, None), |(address, bits)| (address, Some(bits)));
-        let Ok(address) = address.parse() else { return Self::Unmatchable };
+        let Ok(address) = address.parse::<IpAddr>() else { return Self::Unmatchable };
         let all_bits = bits(address).1;
-        match prefix.map_or(Ok(all_bits), str::parse) {
-            Ok(prefix_bits) if prefix_bits <= all_bits => Self::Range { address, prefix_bits },
-            Ok(_) | Err(_) => Self::Unmatchable,
+        let prefix_bits = match prefix.map_or(Ok(all_bits), str::parse) {
+            Ok(prefix_bits) if prefix_bits <= all_bits => prefix_bits,
+            Ok(_) | Err(_) => return Self::Unmatchable,
+        };
+
+        // A client's IPv4 address is never mapped into IPv6, as `::ffff:10.0.0.1` is.
+        let canonical = address.to_canonical();
+        match prefix_bits.checked_sub(all_bits - bits(canonical).1) {
+            Some(prefix_bits) => Self::Range { address: canonical, prefix_bits },
+            None => Self::Range { address, prefix_bits },
         }
     }
 

@@ -107,6 +107,8 @@ fn hosts_match_by_address_or_range() {
     let matches = |pattern, client: &str| HostPattern::parse(pattern).matches(client.parse::<IpAddr>().unwrap());
     for (pattern, inside, outside) in [
         ("10.0.0.1", "::ffff:10.0.0.1", "10.0.0.2"),
+        ("::ffff:10.0.0.1", "10.0.0.1", "10.0.0.2"),
+        ("::ffff:10.0.0.0/119", "::ffff:10.0.1.255", "10.0.2.0"),
         ("10.0.0.0/23", "10.0.1.255", "10.0.2.0"),
         ("0.0.0.0/0", "192.0.2.1", "::1"),
         ("0:0:0:0:0:0:0:1", "::1", "0.0.0.1"),

@@ -21,6 +21,9 @@ use crate::api::ApiError;
 use crate::metadata::MetadataCause;
 use crate::metadata::image::credential_record;
 
+/// As in Apache Kafka.
+const MAX_SALT_BYTES: usize = 1024;
+
 type Alteration = Result<MetadataRecord, ApiError>;
 
 impl Controller {
@@ -114,8 +117,14 @@ fn check_upsertion(upsertion: &ScramCredentialUpsertion) -> Alteration {
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     };
 
-    if salted_password.is_empty() {
-        return Err(ApiError::new(ErrorCode::UnacceptableCredential, "The salted password must not be empty."));
+    let digest_bytes = mechanism.hash(&[]).len();
+    if salted_password.len() != digest_bytes {
+        let message = format!("The salted password must have {digest_bytes} bytes.");
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
+    }
+    if salt.len() > MAX_SALT_BYTES {
+        let message = format!("The salt must have at most {MAX_SALT_BYTES} bytes.");
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     }
 
     let credential = ScramCredential::from_salted_password(mechanism, salted_password, salt.clone(), iterations);

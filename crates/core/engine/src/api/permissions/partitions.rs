@@ -74,8 +74,13 @@ impl Authorize for ShareAcknowledgeRequest {
     }
 }
 
+/// A replica also gets the offsets of uncommitted records.
 impl Authorize for ListOffsetsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        if self.replica_id >= 0 {
+            check.guard.on_cluster(ClusterAction)?;
+            return Ok(None);
+        }
         each(self, check, (|it| &mut it.topics, |it| &mut it.topics), |guard, it| guard.on_topic(Describe, &it.name))
     }
 }

@@ -413,7 +413,7 @@ fn user(name: &str, is_removal: bool) -> (i16, RequestBody) {
             mechanism: 1,
             iterations: 4096,
             salt: "salt".into(),
-            salted_password: "salted".into(),
+            salted_password: alloc::vec![0; 32].into(),
             ..Default::default()
         });
     }
