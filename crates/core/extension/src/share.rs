@@ -93,3 +93,17 @@ impl Delivery {
         self.in_flight_records == 0 && self.delayed_records == 0 && self.archiving_records == 0
     }
 }
+
+/// The start of the names of the headers in which a dead letter describes the failure (KIP-1191).
+pub const ERROR_HEADER_PREFIX: &str = "__dlq.errors.";
+/// Kafka's headers name the source topic only by name, which does not tell it from a re-created topic.
+pub const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
+/// Marks a dead letter that lacks the copy which its group has asked for.
+pub const OMITTED_HEADER: &str = "ottla.copy.omitted";
+
+/// Returns whether a dead letter's header is from the broker, and not from the record that has failed.
+#[must_use]
+pub fn is_broker_header(key: &[u8]) -> bool {
+    key.starts_with(ERROR_HEADER_PREFIX.as_bytes())
+        || [TOPIC_ID_HEADER, OMITTED_HEADER].map(str::as_bytes).contains(&key)
+}

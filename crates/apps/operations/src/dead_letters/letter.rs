@@ -4,6 +4,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use bytes::Bytes;
 use ottla_client::{ConsumerRecord, Header};
+use ottla_extension::share::{TOPIC_ID_HEADER, is_broker_header};
 use ottla_protocol::ids::TopicId;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -11,8 +12,6 @@ use serde::Serialize;
 use super::headers::{Consumer, ErrorContext, Source, is_error_header, last_value, text};
 use crate::records::{Match, TransactionOutcome};
 
-/// Only Ottla's brokers write this header.
-const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
 /// The default of `message.timestamp.after.max.ms`, by which a timestamp can be ahead of the broker's clock.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
 
@@ -73,7 +72,7 @@ pub(super) struct RecordId {
 pub enum Status {
     /// The source record is sent, with its headers.
     Original,
-    /// The source record is gone, so the dead letter's copy is sent. For a share group, that has no headers.
+    /// The source record is gone, so the dead letter's copy is sent.
     Copy,
     /// Skipped, because an earlier dead letter names the same record.
     Duplicate,
@@ -98,7 +97,7 @@ impl DeadLetter {
         let source_topic_id = topic_id.and_then(|id| TopicId::parse(str::from_utf8(id).ok()?));
 
         let headers = match writer {
-            Writer::Broker => Vec::new(),
+            Writer::Broker => record.headers.into_iter().filter(|header| !is_broker_header(&header.key)).collect(),
             Writer::Application => without_error_headers(record.headers),
         };
 

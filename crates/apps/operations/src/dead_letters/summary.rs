@@ -87,7 +87,7 @@ impl DeadLetters {
         let mut summary = vec![self.describe_targets()];
 
         let copy = match self.writer {
-            Writer::Broker => "Only a copy without headers is left of",
+            Writer::Broker => "Only the dead letter's copy is left of",
             Writer::Application => "Only the dead letter's copy, which any writer of its topic can forge, is left of",
         };
         let notes = [

@@ -195,6 +195,9 @@ fn check_range(key: &ConfigKey, value: &ConfigValue) -> Result<(), String> {
         (Validator::NotInternal, ConfigValue::Text(text)) if text.starts_with("__") => {
             Err("a name that does not start with __".to_owned())
         }
+        (Validator::NotInternal, ConfigValue::Text(text)) if !text.is_empty() => {
+            ottla_protocol::topic_name::check(text).map_err(|why| format!("a valid topic name, but {why}"))
+        }
         (Validator::Ids, ConfigValue::List(items))
             if !items.iter().all(|item| item.parse::<i32>().is_ok_and(|id| id >= 0)) =>
         {
@@ -258,7 +261,7 @@ fn check_client_match(items: &[String]) -> Result<(), String> {
     }
 }
 
-/// Returns whether `text` is a non-empty regular expression that contains no `=`. The check only approximates Java's
+/// Returns whether `text` is a non-empty regular expression. The check only approximates Java's
 /// syntax. Ottla never evaluates the pattern, so it also accepts constructs that the Rust parser does not support, such
 /// as look-around and Unicode classes.
 fn is_pattern(text: &str) -> bool {
@@ -268,7 +271,6 @@ fn is_pattern(text: &str) -> bool {
         reason.contains("not supported") || reason.contains("Unicode")
     };
     !text.is_empty()
-        && !text.contains('=')
         // The explorer cannot set such a config, so its download need not include the parser.
         && (cfg!(target_family = "wasm")
             || syntax::parse(text).map_or_else(|error| is_java_only(&error.to_string()), |_| true))

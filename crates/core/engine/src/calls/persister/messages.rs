@@ -9,7 +9,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, LogId, Offset, PartitionId};
 use ottla_protocol::messages::{self as m, RequestBody, ResponseBody};
 
-use super::values::{ShareState, StateOperation, StoredState, batches_from_wire, batches_to_wire};
+use super::values::{ShareState, StateBatch, StateOperation, StoredState, batches_from_wire, batches_to_wire};
 use crate::api::ShareStateBody;
 
 /// The API that carries an operation.
@@ -84,8 +84,9 @@ pub(crate) fn parse_request(body: ShareStateBody) -> (StateApi, Arc<str>, Vec<Re
             (StateApi::Read, body.group_id.into(), operations)
         }
         ShareStateBody::WriteShareGroupState(body) => {
-            let operations =
-                flatten!(body.topics, |partition| batches_from_wire!(partition.state_batches).map(|batches| {
+            let operations = flatten!(body.topics, |partition| batches_from_wire!(partition.state_batches)
+                .filter(|batches| batches.iter().all(StateBatch::is_valid))
+                .map(|batches| {
                     let state_epoch = partition.state_epoch;
                     let delivery_complete_count = partition.delivery_complete_count;
                     let start_offset = Offset::from_wire(partition.start_offset);

@@ -38,6 +38,12 @@ pub(crate) struct StateBatch {
     pub(crate) delivery_count: i16,
 }
 
+impl StateBatch {
+    pub(crate) fn is_valid(&self) -> bool {
+        (Offset::ZERO..=self.last_offset).contains(&self.first_offset) && self.delivery_count >= 0
+    }
+}
+
 /// Converts a list of one of the generated `StateBatch` types. Evaluates to `None` if a state is unknown.
 macro_rules! batches_from_wire {
     ($batches:expr) => {

@@ -109,6 +109,9 @@ impl Shares {
             return invalid("MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 if IsRenewAck is true.");
         }
 
+        if body.max_records < 0 {
+            return invalid("MaxRecords must not be negative.");
+        }
         if !matches!(body.share_acquire_mode, 0 | 1) {
             return invalid("ShareAcquireMode must be 0 (batch-optimized) or 1 (record-limit).");
         }

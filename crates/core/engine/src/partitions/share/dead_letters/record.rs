@@ -5,18 +5,17 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_extension::share::{ERROR_HEADER_PREFIX, OMITTED_HEADER, TOPIC_ID_HEADER, is_broker_header};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
-use ottla_protocol::records::{BatchBuilder, HEADER_BYTES, NewRecord, RecordHeader, RecordIter, batches};
+use ottla_protocol::records::{BatchBuilder, HEADER_BYTES, NewRecord, Record, RecordHeader, RecordIter, batches};
 
 use crate::interface::event::PartitionName;
 use crate::partitions::share::window::ArchiveCause;
 
-/// Kafka's headers name the source topic only by name, which does not tell it from a re-created topic.
-const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
-/// Marks a dead letter that lacks the copy which its group has asked for.
-const OMITTED_HEADER: (&str, &str) = ("ottla.copy.omitted", "too large");
 /// An upper bound for the bytes that the lengths, deltas and attributes of a dead letter take.
 const RECORD_OVERHEAD_BYTES: usize = 64;
+/// The same for the two lengths of a copied header.
+const HEADER_OVERHEAD_BYTES: usize = 10;
 /// The size to which a source batch may decompress, unless the dead-letter topic accepts larger batches.
 const MAX_DECOMPRESSED_BYTES: usize = 8 << 20;
 
@@ -50,14 +49,13 @@ pub(super) struct Built {
 /// What a letter has of its record.
 #[derive(Clone, Copy)]
 enum Content<'a> {
-    /// The key and the value.
-    Copy([Option<&'a [u8]>; 2]),
+    Copy(Record<'a>),
     Absent,
     TooLarge,
 }
 
 impl Builder<'_> {
-    /// Builds a batch. A letter gets the key and value of its record if `originals` has that record, and if they fit.
+    /// Builds a batch. A letter gets a copy of its record if `originals` has that record, and if they fit.
     /// Waiting for a higher limit instead would let any producer stop the share-partition.
     ///
     /// Fails if not even the headers of a letter fit.
@@ -99,11 +97,7 @@ impl Builder<'_> {
 
                 let record = records.next_if(|record| record.offset == letter.offset);
                 if body.is_some() {
-                    if self.push(
-                        builder,
-                        letter,
-                        record.map_or(Content::Absent, |it| Content::Copy([it.key, it.value])),
-                    ) {
+                    if self.push(builder, letter, record.map_or(Content::Absent, Content::Copy)) {
                         continue;
                     }
 
@@ -145,31 +139,66 @@ impl Builder<'_> {
             ("delivery.count", letter.delivery_count.to_string()),
             ("message", message.into()),
         ]
-        .map(|(name, value)| (format!("__dlq.errors.{name}"), value))
+        .map(|(name, value)| (format!("{ERROR_HEADER_PREFIX}{name}"), value))
         .into();
         headers.push((TOPIC_ID_HEADER.into(), self.source_topic_id.to_string()));
 
-        let content = match content {
-            Content::Copy(content) => content,
-            Content::Absent => [None; 2],
+        let (content, copied_headers) = match content {
+            Content::Copy(record) => {
+                // A producer must not be able to forge what the broker says about the failure.
+                let copied = record.headers().filter(|header| !is_broker_header(header.key));
+                ([record.key, record.value], Vec::from_iter(copied))
+            }
+            Content::Absent => ([None; 2], Vec::new()),
             Content::TooLarge => {
-                headers.push((OMITTED_HEADER.0.into(), OMITTED_HEADER.1.into()));
-                [None; 2]
+                headers.push((OMITTED_HEADER.into(), "too large".into()));
+                ([None; 2], Vec::new())
             }
         };
 
-        let header_bytes: usize = headers.iter().map(|it| it.0.len() + it.1.len()).sum();
+        let overhead_bytes = RECORD_OVERHEAD_BYTES + HEADER_OVERHEAD_BYTES * copied_headers.len();
+        let own =
+            headers.iter().map(|(key, value)| RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) });
+        let headers = Vec::from_iter(copied_headers.into_iter().chain(own));
+
+        let header_bytes: usize = headers.iter().map(|it| it.key.len() + it.value.map_or(0, <[u8]>::len)).sum();
         let content_bytes: usize = content.iter().flatten().map(|bytes| bytes.len()).sum();
-        let size_bytes = builder.size_bytes().max(HEADER_BYTES) + RECORD_OVERHEAD_BYTES + header_bytes + content_bytes;
-        if size_bytes > self.max_bytes {
+        if builder.size_bytes().max(HEADER_BYTES) + overhead_bytes + header_bytes + content_bytes > self.max_bytes {
             return false;
         }
 
-        let headers: Vec<_> = headers
-            .iter()
-            .map(|(key, value)| RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) })
-            .collect();
         builder.push(&NewRecord { timestamp: self.now, key: content[0], value: content[1], headers: &headers });
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::PartitionId;
+
+    use super::*;
+
+    #[test]
+    fn a_copy_has_its_records_headers_except_for_those_that_only_the_broker_may_write() {
+        let header = |key: &'static str| RecordHeader { key: key.as_bytes(), value: Some(b"producer") };
+        let headers = ["tenant", "__dlq.errors.topic", TOPIC_ID_HEADER, OMITTED_HEADER].map(header);
+        let mut original = BatchBuilder::new();
+        original.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(b"job"), headers: &headers });
+
+        let source = PartitionName { topic: "jobs".into(), partition: PartitionId::new(0) };
+        let builder = Builder {
+            source: &source,
+            source_topic_id: TopicId::default(),
+            group: "workers",
+            now: Timestamp::new(2),
+            max_bytes: 1000,
+        };
+        let letter = Letter { offset: Offset::ZERO, delivery_count: 1, cause: ArchiveCause::Rejected };
+        let built = builder.build(&[letter], &original.build()).unwrap();
+
+        let batch = batches(&built.batch).next().unwrap().unwrap();
+        let record = batch.records().unwrap().next().unwrap().unwrap();
+        let copied = record.headers().filter(|header| header.value == Some(b"producer"));
+        assert_eq!(Vec::from_iter(copied.map(|header| header.key)), [b"tenant"]);
     }
 }
