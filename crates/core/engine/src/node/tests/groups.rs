@@ -244,6 +244,8 @@ fn loading_coordinator_returns_load_in_progress_but_accepts_heartbeats() {
     assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::None);
     let list = m.call(5, ListGroupsRequest::default());
     assert_eq!(code(list.error_code), ErrorCode::CoordinatorLoadInProgress);
+    let sync = m.call(5, SyncGroupRequest { group_id: "readers".into(), ..Default::default() });
+    assert_eq!(code(sync.error_code), ErrorCode::RebalanceInProgress);
     m.release();
     assert_eq!(committed(&mut m, "others"), Ok(1));
     assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::None);

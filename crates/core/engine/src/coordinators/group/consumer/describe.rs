@@ -9,18 +9,13 @@ use ottla_protocol::messages::consumer_group_describe_response::{
 
 use super::{AnyGroup as _, ConsumerGroup, Context, Member};
 use crate::coordinators::group::assign::Partitions;
-use crate::coordinators::group::modern::partitions;
 
 impl ConsumerGroup {
     /// Returns the group's ConsumerGroupDescribe entry. A member's assignment includes its partitions pending
     /// revocation.
     pub(in crate::coordinators::group) fn describe(&self, cx: &Context<'_>) -> DescribedGroup {
         let member = |(member_id, member): (&alloc::sync::Arc<str>, &Member)| {
-            let mut assigned = partitions(&member.current.assigned);
-            for (topic, revoking) in partitions(&member.current.revoking) {
-                assigned.entry(topic).or_default().extend(revoking);
-            }
-
+            let assigned = member.current.unreleased();
             DescribedMember {
                 member_id: member_id.to_string(),
                 instance_id: member.metadata.instance_id.clone(),

@@ -47,6 +47,7 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::DeleteGroupsResponse;
+use ottla_protocol::messages::SyncGroupRequest;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_storage_api::memory::StateKind;
 
@@ -146,7 +147,7 @@ impl GroupCoordinator {
     ) {
         match body {
             GroupBody::JoinGroup(body) => self.serve(request, &body, &body.group_id, classic::join, cx),
-            GroupBody::SyncGroup(body) => self.serve(request, &body, &body.group_id, classic::sync, cx),
+            GroupBody::SyncGroup(body) => self.sync_group(request, &body, cx),
             GroupBody::Heartbeat(body) => self.heartbeat(request, &body, cx),
             GroupBody::LeaveGroup(body) => self.serve(request, &body, &body.group_id, classic::leave, cx),
             GroupBody::ConsumerGroupHeartbeat(body) => self.consumer_heartbeat(request, &body, cx),
@@ -188,6 +189,18 @@ impl GroupCoordinator {
             .and_then(|()| self.execute(group_id, cx, |groups, cx| handler(groups, request, body, cx)));
         if let Err(code) = result {
             self.reject(request, body, group_id, code, cx);
+        }
+    }
+
+    fn sync_group(&mut self, request: &Request, body: &SyncGroupRequest, cx: &mut Context<'_>) {
+        let result = check_group_id(&body.group_id)
+            .and_then(|()| self.execute(&body.group_id, cx, |groups, cx| classic::sync(groups, request, body, cx)));
+
+        if let Err(code) = result {
+            // Java clients fail if this request gets COORDINATOR_LOAD_IN_PROGRESS (KAFKA-21468).
+            let is_loading = cx.coordinator_error(code) == ErrorCode::CoordinatorLoadInProgress;
+            let code = if is_loading { ErrorCode::RebalanceInProgress } else { code };
+            self.reject(request, body, &body.group_id, code, cx);
         }
     }
 

@@ -1,10 +1,12 @@
 //! Identifies and validates the sender of a heartbeat.
 
 use alloc::format;
+use alloc::string::String;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
 
+use super::member::MemberMetadata as _;
 use super::member::{Assignment, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberState, partitions};
 use super::{Context, ModernGroup, Protocol};
 use crate::api::ApiError;
@@ -94,6 +96,11 @@ impl<P: Protocol> ModernGroup<P> {
             let member_id = self.validate_member(member_id, instance_id)?;
             self.check_epoch(&member_id, member_epoch, owned)?;
             return Ok(Sender::Existing(member_id));
+        }
+
+        let known = self.durable.members.get(member_id);
+        if known.is_some_and(|member| member.metadata.instance_id().map(String::as_str) != instance_id) {
+            return Err(invalid("A member cannot change its instance id. It must leave the group first."));
         }
 
         let holder = instance_id.and_then(|id| self.durable.static_members.get(id));

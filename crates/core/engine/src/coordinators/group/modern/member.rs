@@ -79,6 +79,18 @@ impl<K> CurrentAssignment<K> {
         flatten(&self.assigned).chain(flatten(&self.revoking))
     }
 
+    /// Like [`Self::held`], by topic or task type.
+    pub(in crate::coordinators::group) fn unreleased(&self) -> Assignment<K>
+    where
+        K: Ord + Clone,
+    {
+        let mut unreleased = Assignment::<K>::new();
+        for (key, partition) in self.held() {
+            unreleased.entry(key.clone()).or_default().insert(partition);
+        }
+        unreleased
+    }
+
     /// Returns whether the member is fully reconciled with the target assignment of `epoch`.
     pub(super) fn is_reconciled_to(&self, epoch: i32) -> bool {
         self.state == MemberState::Stable && self.epoch == epoch

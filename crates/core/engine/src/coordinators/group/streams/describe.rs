@@ -14,7 +14,7 @@ use super::configure::partition_count;
 use super::tasks::{Tasks, to_lists};
 use super::topology::Topology;
 use super::{Context, Member, StreamsGroup, assignor};
-use crate::coordinators::group::modern::{AnyGroup as _, partitions};
+use crate::coordinators::group::modern::AnyGroup as _;
 
 impl StreamsGroup {
     /// Returns the group's StreamsGroupDescribe entry. It has a topology even if the group is not ready.
@@ -56,7 +56,7 @@ impl StreamsGroup {
             client_tags: metadata.client_tags.iter().map(|tag| key_value(&tag.key, &tag.value)).collect(),
             task_offsets: reported.iter().flat_map(|it| &it.offsets).map(offset).collect(),
             task_end_offsets: reported.iter().flat_map(|it| &it.end_offsets).map(offset).collect(),
-            assignment: assignment(&partitions(&current.assigned)),
+            assignment: assignment(&current.unreleased()),
             target_assignment: self.durable.targets.get(member_id).map(assignment).unwrap_or_default(),
             ..Default::default()
         }

@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::streams_group_heartbeat_response::TaskIds;
 use ottla_protocol::messages::{
@@ -97,10 +98,14 @@ impl StreamsGroup {
         let sent = Topology::new(topology::to_record(sent));
         match &self.durable.protocol.topology {
             Some(own) if sent.record.epoch < own.record.epoch || sent.record == own.record => Ok(None),
-            Some(_) if !self.durable.members.is_empty() => Err(invalid(
-                "Topology updates are not supported yet. Stop all instances of the application, and wait until the \
-                 group is empty before you start the new version.",
-            )),
+            Some(own) if !self.durable.members.is_empty() => {
+                let is_same_epoch = sent.record.epoch == own.record.epoch;
+                Err(ApiError::new(
+                    if is_same_epoch { ErrorCode::StreamsInvalidTopologyEpoch } else { ErrorCode::InvalidRequest },
+                    "Topology updates are not supported yet. Stop all instances of the application, and wait until the \
+                     group is empty before you start the new version.",
+                ))
+            }
             Some(_) | None => Ok(Some(sent)),
         }
     }

@@ -91,18 +91,18 @@ pub(super) fn updated_metadata(
         sorted.into_iter().map(|(key, value)| KeyValue { key, value, ..Default::default() }).collect()
     };
 
-    // A join replaces the endpoint even with null, because a restarted static member may no longer have one.
-    let old_endpoint = || if request.member_epoch == 0 { None } else { old.user_endpoint.clone() };
+    // A join replaces these even with null, because a restarted static member may no longer have them.
+    let kept = (request.member_epoch != 0).then_some(old);
     let timeout = request.rebalance_timeout_ms;
     StreamsGroupMemberMetadataValue {
         instance_id: request.instance_id.as_ref().or(old.instance_id.as_ref()).cloned(),
-        rack_id: request.rack_id.as_ref().or(old.rack_id.as_ref()).cloned(),
+        rack_id: request.rack_id.clone().or_else(|| kept?.rack_id.clone()),
         client_id: caller.client_id.to_string(),
         client_host: caller.client_host(),
         rebalance_timeout_ms: if timeout == -1 { old.rebalance_timeout_ms } else { timeout },
         topology_epoch: request.topology.as_ref().map_or(old.topology_epoch, |topology| topology.epoch),
         process_id: request.process_id.as_ref().unwrap_or(&old.process_id).clone(),
-        user_endpoint: request.user_endpoint.as_ref().map(endpoint).or_else(old_endpoint),
+        user_endpoint: request.user_endpoint.as_ref().map(endpoint).or_else(|| kept?.user_endpoint.clone()),
         client_tags: request.client_tags.as_ref().map_or_else(|| old.client_tags.clone(), tags),
         ..Default::default()
     }

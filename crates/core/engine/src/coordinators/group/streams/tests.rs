@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, TopicId};
-use ottla_protocol::messages::streams_group_heartbeat_request::{Endpoint, KeyValue, TaskOffset};
+use ottla_protocol::messages::streams_group_heartbeat_request::{CopartitionGroup, Endpoint, KeyValue, TaskOffset};
 use ottla_protocol::messages::streams_group_heartbeat_response::TopicPartition;
 use ottla_protocol::messages::{StreamsGroupHeartbeatRequest as Request, StreamsGroupHeartbeatResponse as Response};
 
@@ -161,11 +161,36 @@ fn shutdown_request_reaches_every_member_until_the_group_is_empty() {
 }
 
 #[test]
+fn members_may_list_the_topics_of_a_join_in_any_order() {
+    let mut h = Harness::new(1);
+    h.set_topics(&[("in", 1), ("other", 1), ("store", 1)]);
+    h.topology.subtopologies[0].source_topics.push("other".into());
+
+    for (member, source_topics) in [("a", vec![0, 1]), ("b", vec![1, 0])] {
+        h.topology.subtopologies[0].copartition_groups = vec![CopartitionGroup { source_topics, ..Default::default() }];
+        assert_eq!(h.heartbeat(member).error_code, 0);
+    }
+}
+
+#[test]
+fn a_member_is_described_with_the_tasks_that_it_is_revoking() {
+    let mut h = Harness::new(2);
+    h.converge(&["a"]);
+    h.heartbeat("b");
+    h.heartbeat("a");
+
+    let described = h.describe(&h.group);
+    assert_eq!(described.members[0].assignment.active_tasks[0].partitions, [0, 1]);
+}
+
+#[test]
 fn topology_changes_only_while_the_group_is_empty() {
     let mut h = Harness::new(1);
     h.topology.epoch = 1;
     h.heartbeat("a");
     h.topology.subtopologies[0].state_changelog_topics.clear();
+    assert_eq!(h.heartbeat("b").error_code, ErrorCode::StreamsInvalidTopologyEpoch.code());
+    h.topology.epoch = 2;
     assert_eq!(h.heartbeat("b").error_code, ErrorCode::InvalidRequest.code());
     h.topology.epoch = 0;
     assert_eq!(codes(&h.heartbeat("b")), [0]);

@@ -13,7 +13,7 @@ use crate::coordinators::group::STRING_OVERHEAD_BYTES;
 /// A topology. It may be invalid, because Apache Kafka stores topologies that Ottla would reject.
 #[derive(Debug, PartialEq)]
 pub(super) struct Topology {
-    /// The topology's record, with the subtopologies sorted by id.
+    /// The topology's record, with the subtopologies and their co-partition groups sorted.
     pub(super) record: StreamsGroupTopologyValue,
     /// The id of the subtopology that reads each source topic or repartition topic.
     pub(super) readers: OrdMap<String, Arc<str>>,
@@ -24,6 +24,8 @@ pub(super) struct Topology {
 impl Topology {
     pub(super) fn new(mut record: StreamsGroupTopologyValue) -> Self {
         record.subtopologies.sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
+        record.subtopologies.iter_mut().for_each(|subtopology| sort_groups(&mut subtopology.copartition_groups));
+
         let mut readers = OrdMap::new();
         for subtopology in &record.subtopologies {
             let id: Arc<str> = subtopology.subtopology_id.as_str().into();
@@ -49,6 +51,19 @@ impl Topology {
 pub(super) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
     let repartitioned = subtopology.repartition_source_topics.iter().map(|topic| &topic.name);
     subtopology.source_topics.iter().chain(repartitioned).map(String::as_str)
+}
+
+/// Members list the topics of a join in any order (KAFKA-21302).
+fn sort_groups(groups: &mut [CopartitionGroup]) {
+    for group in groups.iter_mut() {
+        group.source_topics.sort_unstable();
+        group.source_topic_regex.sort_unstable();
+        group.repartition_source_topics.sort_unstable();
+    }
+
+    groups.sort_by_cached_key(|group| {
+        [&group.source_topics, &group.source_topic_regex, &group.repartition_source_topics].map(Vec::clone)
+    });
 }
 
 pub(super) fn internal_topics(subtopology: &Subtopology) -> impl Iterator<Item = &TopicInfo> {

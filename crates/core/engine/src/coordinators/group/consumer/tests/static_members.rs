@@ -94,3 +94,16 @@ fn temporary_leave_releases_partitions_pending_revocation() {
     let response = harness.heartbeat("other", 3, None);
     assert_eq!(harness.assigned(&response).map(|owned| owned["a"].len()), Some(1));
 }
+
+#[test]
+fn a_member_cannot_rejoin_with_another_instance_id() {
+    let mut harness = Harness::new(&[("a", 2)]);
+    joined(&mut harness, "m1");
+
+    for (instance_id, expected) in
+        [(Some("j"), ErrorCode::InvalidRequest), (None, ErrorCode::InvalidRequest), (Some("i"), ErrorCode::None)]
+    {
+        let request = ConsumerGroupHeartbeatRequest { instance_id: instance_id.map(Into::into), ..join("m1", &["a"]) };
+        assert_eq!(harness.send(1, &request).error_code, expected.code(), "{instance_id:?}");
+    }
+}
