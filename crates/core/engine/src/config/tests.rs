@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 
 use super::*;
-use ottla_storage_api::log::{FlushScope, LogConfig};
+use ottla_storage_api::log::{AgeBasis, FlushScope, LogConfig};
 
 fn properties(pairs: &[(&str, &str)]) -> Properties {
     pairs.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect()
@@ -17,6 +17,15 @@ fn properties(pairs: &[(&str, &str)]) -> Properties {
 
 fn every_key() -> Vec<&'static ConfigKey> {
     broker::keys().chain(topic::KEYS).chain(topic::EXTENSIONS).chain(GROUP).chain(CLIENT_METRICS).collect()
+}
+
+#[test]
+fn names_and_patterns_are_checked_as_their_users_read_them() {
+    let is_valid = |name, value| every_key().iter().find(|key| key.name == name).unwrap().check(value).is_ok();
+
+    let names = ["", "dlq.jobs", "dlq.failed jobs", "__jobs"];
+    assert_eq!(names.map(|name| is_valid("errors.deadletterqueue.topic.name", name)), [true, true, false, false]);
+    assert!(is_valid("match", "client_id=a=b"));
 }
 
 #[test]
@@ -64,7 +73,7 @@ fn topic_without_overrides_uses_log_defaults() {
     let config = layers.topic_config(&none);
     let expected = LogConfig {
         retention_ms: Some(604_800_000),
-        age_basis: ottla_storage_api::log::AgeBasis::Arrival,
+        age_basis: AgeBasis::Arrival,
         flush_scope: FlushScope::Everything,
         ..LogConfig::default()
     };

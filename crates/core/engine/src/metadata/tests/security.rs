@@ -83,7 +83,7 @@ fn delete_acls(node: &mut Node, topics: &[Option<&str>]) -> Vec<(i16, usize)> {
 fn upsertion(name: &str, mechanism: i8, iterations: i32) -> ScramCredentialUpsertion {
     let name = name.into();
     let salt = "salt".into();
-    let salted_password = "salted".into();
+    let salted_password = vec![0; if mechanism == 2 { 64 } else { 32 }].into();
     ScramCredentialUpsertion { name, mechanism, iterations, salt, salted_password, ..Default::default() }
 }
 
@@ -166,6 +166,13 @@ fn node_without_an_authorizer_warns_once_of_existing_acls() {
     assert_eq!(create_acls(&mut node, vec![acl("b")]), [ErrorCode::SecurityDisabled.code()]);
     let warnings = node.events.iter().filter(|it| matches!(it.kind, MetadataEventKind::AclsNotEnforced { .. }));
     assert_eq!((warnings.count(), node.is_ready), (1, true));
+}
+
+#[test]
+fn a_credential_needs_a_whole_digest_and_a_short_salt() {
+    let short = ScramCredentialUpsertion { salted_password: "short".into(), ..upsertion("a", 1, 4096) };
+    let long = ScramCredentialUpsertion { salt: vec![0; 1025].into(), ..upsertion("b", 1, 4096) };
+    assert_eq!(alter_users(&mut Node::new(), &[], vec![short, long]), [ErrorCode::UnacceptableCredential.code(); 2]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_access::Principal;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -16,6 +17,7 @@ use ottla_protocol::records::ProducerBatch;
 
 use super::driver::{TestNode, batch};
 use super::{fetch, fetched, partitions, produce};
+use crate::config::STANDARD_AUTHORIZER;
 
 const START: i64 = 1_700_000_000_000;
 
@@ -227,4 +229,20 @@ fn responses_encode_at_every_version() {
         let topic = DeleteRecordsTopic { name: "orders".into(), partitions: vec![partition], ..Default::default() };
         m.request(version, DeleteRecordsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() });
     }
+}
+
+#[test]
+fn only_a_node_may_list_offsets_as_a_replica() {
+    let authorizer = ("authorizer.class.name", STANDARD_AUTHORIZER);
+    let mut m = TestNode::with(&[authorizer, ("super.users", "User:ANONYMOUS")]);
+    m.create_topic("orders", 1, &[]);
+    m.principal = Principal::user("ann");
+
+    let codes = [-1, 7].map(|replica_id| {
+        let partitions = vec![ListOffsetsPartition::default()];
+        let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
+        let response = m.call(7, ListOffsetsRequest { replica_id, topics, ..Default::default() });
+        ErrorCode::from_code(response.topics[0].partitions[0].error_code).unwrap()
+    });
+    assert_eq!(codes, [ErrorCode::TopicAuthorizationFailed, ErrorCode::ClusterAuthorizationFailed]);
 }

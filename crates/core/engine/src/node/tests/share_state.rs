@@ -88,6 +88,9 @@ fn invalid_keys_and_partitions_are_rejected() {
     let partition = |index| LogId { partition: ottla_protocol::ids::PartitionId::new(index), ..log };
     assert_eq!(run(&mut m, partition(-1), initialize(1, 0)), Err(ErrorCode::InvalidRequest));
     assert_eq!(run(&mut m, partition(2), initialize(1, 0)), Err(ErrorCode::UnknownTopicOrPartition));
+    for invalid in [range(5, 1, Available, 1), range(-1, 1, Available, 1), range(0, 1, Available, -1)] {
+        assert_eq!(run(&mut m, log, write((1, 0), 0, 0, &[invalid])), Err(ErrorCode::InvalidRecordState));
+    }
     assert_eq!(run(&mut m, log, StateOperation::ReadSummary).unwrap().start_offset, None);
     run(&mut m, log, StateOperation::Delete).unwrap();
     let response = m.request(9, produce(1, SHARE_STATE_TOPIC, vec![(0, batch(&["a"], None))]));

@@ -1,5 +1,7 @@
 //! The checkers of the share group. Locks last 1000 us, and a record is delivered at most twice.
 
+use ottla_config::topic::hold::Hold;
+
 use super::*;
 use crate::history::Verdict::{Accept, Reject, Release, Renew};
 use crate::history::{DeadLetter, HeldExpiration, SHARE_GROUP, ShareOp, ShareRules, Verdict};
@@ -193,7 +195,7 @@ fn a_loss_excuses_only_the_offsets_that_the_group_had_reached() {
 #[test]
 fn retention_deletes_a_held_job_that_is_delivered_but_not_finished() {
     let is_reported = |operations: &[Operation]| {
-        let holds = vec![(tp(0), ottla_config::topic::hold::Hold::parse(SHARE_GROUP, 0).unwrap())];
+        let holds = vec![(tp(0), Hold::parse(SHARE_GROUP, 0).unwrap())];
         let held_expirations = vec![HeldExpiration { tp: tp(0), machine: 0, start_offset: 1, at: 5000 }];
         anomalies(&History { holds, held_expirations, ..queue(operations) }).contains(&"held-record-deleted")
     };

@@ -184,6 +184,18 @@ fn a_member_is_described_with_the_tasks_that_it_is_revoking() {
 }
 
 #[test]
+fn only_a_join_removes_a_members_rack() {
+    let mut h = Harness::new(1);
+    let join = h.request("a");
+    h.send(&Request { rack_id: Some("east".into()), ..join.clone() });
+    h.heartbeat("a");
+    assert_eq!(h.describe(&h.group).members[0].rack_id.as_deref(), Some("east"));
+
+    h.send(&join);
+    assert_eq!(h.describe(&h.group).members[0].rack_id, None);
+}
+
+#[test]
 fn topology_changes_only_while_the_group_is_empty() {
     let mut h = Harness::new(1);
     h.topology.epoch = 1;

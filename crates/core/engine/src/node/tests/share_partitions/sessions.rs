@@ -108,3 +108,9 @@ fn a_member_needs_read_on_the_group_and_on_each_topic_of_its_session() {
     allow(&mut m, Operation::Read, ResourceType::Topic, "jobs");
     assert_eq!(member.fetch(&mut m), [(1, 1, 1)]);
 }
+
+#[test]
+fn a_negative_limit_of_records_is_rejected() {
+    let (mut m, log) = start(&[], &[]);
+    assert_eq!(error(&mut m, &mut Member::new(1, log).limited(-1), |_| {}), ErrorCode::InvalidRequest);
+}
