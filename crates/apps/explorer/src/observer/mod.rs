@@ -89,7 +89,7 @@ impl Observer {
                 let reason = match reason {
                     ExpiryReason::Time => "time",
                     ExpiryReason::Size => "size",
-                    ExpiryReason::DeleteRecords => "leader",
+                    ExpiryReason::DeleteRecords | ExpiryReason::Retention => "leader",
                 };
                 self.expire(self.user_partition(part)?, broker, new_start.get(), reason, recording);
             }

@@ -162,6 +162,10 @@ impl Replica {
     }
 
     fn expiry_event(&self, new_start: Offset, reason: ExpiryReason, removed: u32) -> EventKind {
+        // The storage knows only that the start has moved.
+        let is_retention = reason == ExpiryReason::DeleteRecords && self.erased_below() < new_start;
+        let reason = if is_retention { ExpiryReason::Retention } else { reason };
+
         EventKind::LogExpired { part: self.name.clone(), node: self.role.node(), new_start, reason, removed }
     }
 

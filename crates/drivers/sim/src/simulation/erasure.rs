@@ -46,9 +46,7 @@ impl Simulation {
         for (log, topic, _) in self.metadata.partitions() {
             for machine in &self.machines {
                 let Some(start) = machine.start_of(log) else { continue };
-                let found = self
-                    .trimmed_below(machine, log, topic, start)
-                    .and_then(|end| self.search(machine, log, topic, end));
+                let found = self.trimmed_below(log, topic, start).and_then(|end| self.search(machine, log, topic, end));
                 results.push((machine, log, found));
             }
         }
@@ -56,8 +54,8 @@ impl Simulation {
     }
 
     /// Returns the offset below which requests have deleted the records of a replica that starts at `start`. Those that
-    /// retention has passed do not count, because its files stay for `file.delete.delay.ms`.
-    fn trimmed_below(&self, machine: &Machine, log: LogId, topic: &str, start: Offset) -> Option<i64> {
+    /// retention has passed do not count, because its files stay for `file.delete.delay.ms`, also on the followers.
+    fn trimmed_below(&self, log: LogId, topic: &str, start: Offset) -> Option<i64> {
         let mut trimmed = None;
         for op in &self.history.operations {
             let OpKind::DeleteRecords { tp, before, low_watermark } = &op.kind else { continue };
@@ -71,7 +69,7 @@ impl Simulation {
                 None => continue,
             };
 
-            let mut expirations = machine.expirations.iter().filter(|it| it.log == log);
+            let mut expirations = self.machines.iter().flat_map(|it| &it.expirations).filter(|it| it.log == log);
             if is_of_log && !expirations.any(|it| it.start_offset >= end) {
                 trimmed = trimmed.max(Some(end));
             }

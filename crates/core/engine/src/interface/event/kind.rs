@@ -259,6 +259,8 @@ pub enum ExpiryReason {
     Size,
     /// DeleteRecords (KIP-107).
     DeleteRecords,
+    /// Either limit, applied by the leader or to remote segments.
+    Retention,
 }
 
 impl ExpiryReason {
@@ -267,6 +269,7 @@ impl ExpiryReason {
             Self::Time => "time",
             Self::Size => "size",
             Self::DeleteRecords => "delete_records",
+            Self::Retention => "retention",
         }
     }
 }

@@ -89,7 +89,7 @@ fn invalid_keys_and_partitions_are_rejected() {
     assert_eq!(run(&mut m, partition(-1), initialize(1, 0)), Err(ErrorCode::InvalidRequest));
     assert_eq!(run(&mut m, partition(2), initialize(1, 0)), Err(ErrorCode::UnknownTopicOrPartition));
     for invalid in [range(5, 1, Available, 1), range(-1, 1, Available, 1), range(0, 1, Available, -1)] {
-        assert_eq!(run(&mut m, log, write((1, 0), 0, 0, &[invalid])), Err(ErrorCode::InvalidRecordState));
+        assert_eq!(run(&mut m, log, write((1, 0), 0, 0, &[invalid])), Err(ErrorCode::InvalidRequest));
     }
     assert_eq!(run(&mut m, log, StateOperation::ReadSummary).unwrap().start_offset, None);
     run(&mut m, log, StateOperation::Delete).unwrap();

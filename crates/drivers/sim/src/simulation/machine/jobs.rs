@@ -2,7 +2,7 @@
 
 use ottla_collections::entry::Entry;
 use ottla_protocol::ids::{LogId, Offset};
-use ottla_storage_api::log::{CleanReport, DiskJob, DiskReport, LogClean, MoveReport};
+use ottla_storage_api::log::{CleanReport, DeletionCause, DiskJob, DiskReport, LogClean, MoveReport};
 
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;
@@ -147,12 +147,14 @@ impl Machine {
             (_, DiskReport::Appended(log, Ok(done))) => {
                 process.opened.entry(*log).and_modify(|opened| opened.end = done.log_end_offset);
             }
-            (_, DiskReport::LogStartAdvanced(log, Ok(start))) => {
+            (DiskJob::AdvanceLogStart(.., cause), DiskReport::LogStartAdvanced(log, Ok(start))) => {
                 if let Some(opened) = process.opened.get_mut(log) {
                     // This is how a leader applies retention to remote records.
                     if opened.start < opened.local_start {
                         note_retention(self.retention_ends.entry(*log).or_default(), opened);
-                        self.expirations.push(Expiration { log: *log, start_offset: start.get(), at: now });
+                        if *cause == DeletionCause::Retention {
+                            self.expirations.push(Expiration { log: *log, start_offset: start.get(), at: now });
+                        }
                     }
                     opened.start = *start;
                 }

@@ -89,8 +89,11 @@ fn operator_cannot_add_a_voter_at_the_address_of_another() {
 
 #[test]
 fn a_voter_gets_a_new_address_only_if_it_can_be_reached_there() {
-    for (host, expected) in [("9", ErrorCode::RequestTimedOut), ("3", ErrorCode::None)] {
+    for (host, expected) in [("4", ErrorCode::RequestTimedOut), ("3", ErrorCode::None)] {
         let mut cluster = dynamic_quorum(0, 3);
+        cluster.add(4, 4);
+        cluster.kill(4, true);
+
         let endpoint = Endpoint { name: "CONTROLLER".into(), host: host.into(), port: 2, ..Default::default() };
 
         let number = cluster.change_voters(1, VoterChange::Update(voters::entry(replica(3), [endpoint].into())));
