@@ -30,7 +30,7 @@ jobs:
           - xtask: power-cuts
             prefix: .ci/as-root
             micromamba: true
-            apt: xfsprogs
+            apt: btrfs-progs xfsprogs
           - xtask: upgrade
           - xtask: migration
           - xtask: tiering

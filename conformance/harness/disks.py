@@ -22,6 +22,7 @@ FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
 class FileSystem(enum.Enum):
     EXT4 = "ext4"
     XFS = "xfs"
+    BTRFS = "btrfs"
 
 
 class LoopDisk:
@@ -33,7 +34,10 @@ class LoopDisk:
         self.image = self.path.with_name("disk.img")
         with self.image.open("wb") as image:
             image.truncate(IMAGE_BYTES)
-        subprocess.run([f"mkfs.{file_system.value}", "-q", self.image], check=True)
+
+        # The blocks that ext4 keeps for root would let a test fill more than a node counts as free.
+        options = ["-m", "0"] if file_system is FileSystem.EXT4 else []
+        subprocess.run([f"mkfs.{file_system.value}", "-q", *options, self.image], check=True)
 
         self.holder = subprocess.Popen(
             ["unshare", "--mount", "sh", "-c", HOLDER, self.path],

@@ -34,7 +34,7 @@ MAX_EXTRA_LOAD_SECONDS = 2
 
 @pytest.mark.needs("go", "java", "mvn")
 @pytest.mark.parametrize("size", [1, 3], ids=["one_node", "three_nodes"])
-@pytest.mark.parametrize("file_system", FileSystem, ids=lambda file_system: file_system.value)
+@pytest.mark.parametrize("file_system", [FileSystem.EXT4, FileSystem.XFS], ids=lambda file_system: file_system.value)
 def test_nothing_is_lost(file_system, size, directory, cleanup, options):
     install.install(["franz-go", "java"])
     cluster = PoweredCluster(directory, cleanup, size, file_system=file_system)

@@ -12,7 +12,7 @@ use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, crc32c, pa
 use ottla_storage_api::log::StorageError;
 
 use crate::disk::SECTOR_BYTES;
-use crate::error::{IoResultExt, into_fatal};
+use crate::error::{IoResultExt, into_fatal, is_bad_medium};
 use crate::files::bounds;
 use crate::files::names::{CLEANED, CUT, FileKind, REBUILD_MARKER, append_suffix};
 pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
@@ -217,8 +217,10 @@ fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64
 
             let mut at = start;
             for sector in [head].into_iter().chain(rest.chunks_mut(SECTOR_BYTES)) {
-                if from.read_at(at, sector).is_err() {
-                    sector.fill(0);
+                match from.read_at(at, sector) {
+                    Ok(_) => {}
+                    Err(error) if is_bad_medium(&error) => sector.fill(0),
+                    Err(error) => return Err(error),
                 }
                 at += sector.len() as u64;
             }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 
 use ottla_storage_api::log::{StorageError, StorageErrorKind};
+use rustix::io::Errno;
 
 /// Adds the failed action, the path and advice for the operator to an I/O error.
 pub(crate) trait IoResultExt<T> {
@@ -21,6 +22,18 @@ impl<T> IoResultExt<T> for io::Result<T> {
 /// free space.
 pub(crate) fn is_disk_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
+}
+
+/// Returns whether a failed read says something about the stored bytes. A lack of memory, an invalid argument or a lost
+/// connection to a network volume does not, and must never make intact records look damaged.
+pub(crate) fn is_bad_medium(error: &io::Error) -> bool {
+    // A device reports EIO, ENODATA or EILSEQ, and a file system its own failed checksum as EBADMSG or EUCLEAN.
+    #[cfg(target_os = "linux")]
+    const CODES: &[Errno] = &[Errno::IO, Errno::NODATA, Errno::ILSEQ, Errno::BADMSG, Errno::UCLEAN];
+    #[cfg(not(target_os = "linux"))]
+    const CODES: &[Errno] = &[Errno::IO, Errno::ILSEQ, Errno::BADMSG];
+
+    Errno::from_io_error(error).is_none_or(|code| CODES.contains(&code))
 }
 
 /// Turns a disk-full error into a generic I/O error, which takes the log directory offline.
@@ -84,5 +97,16 @@ pub(crate) fn missing(log: impl std::fmt::Display) -> StorageError {
         kind: StorageErrorKind::Missing,
         log_dir: None,
         detail: format!("log {log} does not exist on this node"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_error_of_the_medium_counts_as_damage() {
+        let codes = [Errno::IO, Errno::BADMSG, Errno::INVAL, Errno::NOMEM, Errno::STALE];
+        assert_eq!(codes.map(|code| is_bad_medium(&code.into())), [true, true, false, false, false]);
     }
 }

@@ -48,8 +48,14 @@ pub(crate) fn create_dir_durably(disk: &dyn Disk, path: &Path) -> io::Result<()>
         ancestors.push(next);
     }
 
+    let exists = disk.list(path).is_ok();
     disk.create_dir_all(path)?;
-    ancestors.iter().rev().try_for_each(|dir| disk.sync_dir(dir).map_err(into_fatal))
+
+    ancestors.iter().rev().try_for_each(|dir| match disk.sync_dir(dir) {
+        // An administrator has created the directory, in a parent that only they may read.
+        Err(error) if exists && error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
+        result => result.map_err(into_fatal),
+    })
 }
 
 /// Reads a whole file. Returns `None` if it does not exist, and `InvalidData` if it is larger than `max_bytes`.

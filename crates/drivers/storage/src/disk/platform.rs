@@ -1,7 +1,7 @@
 //! System calls that differ between operating systems: a Linux implementation and a portable fallback.
 //!
-//! Flushing needs no code here. On macOS `fsync` does not flush the drive's cache, so the standard library implements
-//! [`File::sync_data`](std::fs::File::sync_data) and `sync_all` with `F_FULLFSYNC`. Never call `fsync` directly.
+//! On macOS `fsync` does not flush the drive's cache, so the standard library implements
+//! [`File::sync_data`](std::fs::File::sync_data) and `sync_all` with `F_FULLFSYNC`. Only [`sync`] may call `fsync`.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "part of the real disk's implementation")]
 
@@ -13,6 +13,16 @@ pub(super) use linux::{
 pub(super) use portable::{
     bypass_cache, disable_copy_on_write, lock, lower_thread_priority, preallocate, read_further_ahead, start_writeback,
 };
+
+/// Flushes a file with `flush`, or with `fsync` on a volume that lacks `F_FULLFSYNC`, as an SMB share on macOS does.
+pub(super) fn sync(file: &std::fs::File, flush: fn(&std::fs::File) -> std::io::Result<()>) -> std::io::Result<()> {
+    match flush(file) {
+        Err(error) if error.raw_os_error() == Some(rustix::io::Errno::NOTSUP.raw_os_error()) => {
+            Ok(rustix::fs::fsync(file)?)
+        }
+        result => result,
+    }
+}
 
 #[cfg(all(target_os = "linux", not(ottla_portable)))]
 mod linux {
@@ -63,7 +73,13 @@ mod linux {
 
     /// Allocates blocks for the first `len_bytes` without changing the file's length, if the file system supports it.
     pub(in crate::disk) fn preallocate(file: &File, len_bytes: u64) -> io::Result<()> {
-        match fallocate(file, FallocateFlags::KEEP_SIZE, 0, len_bytes) {
+        // XFS needs free space for the whole range, even for the part that the file already has.
+        let start = file.metadata()?.len();
+        if len_bytes <= start {
+            return Ok(());
+        }
+
+        match fallocate(file, FallocateFlags::KEEP_SIZE, start, len_bytes - start) {
             Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
             Err(error) => Err(error.into()),
         }

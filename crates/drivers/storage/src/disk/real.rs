@@ -119,7 +119,7 @@ impl Disk for RealDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        File::open(path)?.sync_all()
+        platform::sync(&File::open(path)?, File::sync_all)
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn DiskLock>> {
@@ -211,7 +211,7 @@ impl DiskFile for RealFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.file.sync_data()
+        platform::sync(&self.file, File::sync_data)
     }
 
     fn descriptor(&self, _range: Range<u64>) -> Option<BorrowedFd<'_>> {

@@ -11,7 +11,7 @@ use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES,
 use ottla_storage_api::log::StorageError;
 
 use crate::damage::{CHECKSUMMED_FROM, is_torn_write};
-use crate::error::IoResultExt;
+use crate::error::{IoResultExt, is_bad_medium};
 use crate::files::names::FileKind;
 use crate::{Disk, DiskFile, FileMode};
 
@@ -169,16 +169,21 @@ pub(super) fn intact_prefix(bytes: &Bytes) -> Bytes {
 }
 
 /// Reads a file from `position` to its end. The inner error means that the file is missing or that its content is
-/// unreadable. The outer one means that it cannot be opened, which is not a sign of damage.
+/// unreadable. The outer one means that it cannot be opened or read for a reason that is no sign of damage.
 pub(super) fn read_from(disk: &dyn Disk, path: &Path, position: u64) -> Result<io::Result<Bytes>, StorageError> {
     let file = match disk.open(path, FileMode::Read) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Err(error)),
         opened => opened.context("open", path)?,
     };
-    Ok(file.len().and_then(|len| {
+
+    let read = file.len().and_then(|len| {
         let mut bytes = vec![0; usize::try_from(len.saturating_sub(position)).map_err(io::Error::other)?];
         file.read_exact_at(position, &mut bytes).map(|()| bytes.into())
-    }))
+    });
+    match read {
+        Err(error) if !is_bad_medium(&error) => Err(error).context("read", path),
+        read => Ok(read),
+    }
 }
 
 /// Returns the position and base offset of the last indexed batch below `from`, if the index and the batch agree.

@@ -28,6 +28,8 @@ const GROUP_FACTOR: u64 = 3;
 const COMPACTION_DIVISOR: u64 = 8;
 /// Groups write little at a time, but all the time. So their steps start at this size, and double while a job fails.
 const FIRST_GROUP_STEP_BYTES: u64 = 16 << 10;
+/// The file is allocated in pieces of this size, because btrfs frees an allocation only as a whole.
+const PIECE_BYTES: u64 = 256 << 10;
 
 /// How much of the reserve a job may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -186,9 +188,13 @@ impl Reserve {
     /// Returns `false` if the disk is too full for that length.
     fn grow(&self, disk: &dyn Disk, held_bytes: &mut u64, len_bytes: u64) -> io::Result<bool> {
         let grown = disk.open(&self.log_dir.join(NAME), FileMode::Create).and_then(|file| {
+            let ends =
+                (*held_bytes / PIECE_BYTES + 1..len_bytes.div_ceil(PIECE_BYTES)).map(|count| count * PIECE_BYTES);
+            let allocated =
+                ends.chain([len_bytes]).try_for_each(|end| file.reserve(end).and_then(|()| file.set_len(end)));
+
             // A quota may allow only part of the allocation. Give that part back.
-            let allocated = file.reserve(len_bytes).inspect_err(|_| drop(file.set_len(*held_bytes)));
-            allocated.and_then(|()| file.set_len(len_bytes))
+            allocated.inspect_err(|_| drop(file.set_len(*held_bytes)))
         });
 
         match grown {

@@ -8,7 +8,7 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_storage_api::log::StorageError;
 
 use super::{Damage, Segment, Trust, TrustEvent};
-use crate::error::{IoResultExt, corrupt, into_fatal};
+use crate::error::{IoResultExt, corrupt, into_fatal, is_bad_medium};
 use crate::files::names::FileKind;
 use crate::{DiskFile, FileMode};
 
@@ -87,7 +87,7 @@ impl Segment {
     /// stays online.
     pub(crate) fn check_read<T>(&self, result: io::Result<T>, path: &Path) -> Result<T, StorageError> {
         match result {
-            Err(error) if self.shared.disk.list(&self.dir).is_ok() => {
+            Err(error) if is_bad_medium(&error) && self.shared.disk.list(&self.dir).is_ok() => {
                 self.suspect_unless_known(|damage| damage.is_unreadable);
                 Err(corrupt("read", path.display(), &error.to_string()))
             }

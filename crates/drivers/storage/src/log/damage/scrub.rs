@@ -142,7 +142,10 @@ impl SegmentScan {
                     }
                     self.has_corrected_epochs |= log.correct_epoch(&batch.header);
                 }
-                Some(Found::Damage(damage)) => self.damage.push(damage),
+                Some(Found::Damage(damage)) => {
+                    verifier.check_reads().context("read", self.segment.path())?;
+                    self.damage.push(damage);
+                }
                 None => self.is_done = true,
             }
         }

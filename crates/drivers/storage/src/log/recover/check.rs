@@ -283,10 +283,12 @@ impl Recovery<'_> {
         };
 
         segment.rewind(position, from, bounds)?;
-        for found in Verifier::new(file, expected, Boundary::new(position, from)) {
+        let mut verifier = Verifier::new(file, expected, Boundary::new(position, from));
+        while let Some(found) = verifier.next() {
             match found {
                 Found::Batch(batch) => self.recover_batch(segment, &batch)?,
                 Found::Damage(damage) => {
+                    verifier.check_reads().context("read", segment.path())?;
                     let symptoms = self.symptoms_of(segment, &damage)?;
                     match self.choose_action(segment, &damage, symptoms)? {
                         DamageAction::Keep => coverage::RECOVERY_KEEPS_DAMAGE.hit(),

@@ -20,6 +20,7 @@ use ottla_storage_api::log::EpochCache;
 use self::cases::{Evidence, Verdict, ordinary_batch};
 use super::scan::{BatchInfo, BatchScanner, Step};
 use crate::DiskFile;
+use crate::error::is_bad_medium;
 
 /// The position of the magic byte in a batch.
 const MAGIC_AT: u64 = 16;
@@ -105,13 +106,16 @@ enum Purpose {
     Probe,
 }
 
-/// Iterates over the intact batches and the damaged ranges of a segment file. A failed read counts as damage.
+/// Iterates over the intact batches and the damaged ranges of a segment file. A failed read counts as damage, so a
+/// caller that acts on damage must first call [`Self::check_reads`].
 #[derive(Debug)]
 pub struct Verifier {
     scanner: BatchScanner,
     expected: Expected,
     at: Boundary,
     has_failed_read: bool,
+    /// The OS error of a read that has failed although the medium may be good.
+    other_error: Option<i32>,
     /// The header that was parsed last. It is needed twice: as evidence about the batch before it, and for itself.
     last_header: Option<BatchInfo>,
 }
@@ -121,7 +125,15 @@ impl Verifier {
     #[must_use]
     pub fn new(file: Arc<dyn DiskFile>, expected: Expected, from: Boundary) -> Self {
         let scanner = BatchScanner::new(file, from.position, expected.size_bytes);
-        Self { scanner, expected, at: from, has_failed_read: false, last_header: None }
+        Self { scanner, expected, at: from, has_failed_read: false, other_error: None, last_header: None }
+    }
+
+    /// Checks that the damage found so far is not the result of an error that says nothing about the stored bytes.
+    ///
+    /// # Errors
+    /// Returns such an error, as for a lack of memory.
+    pub fn check_reads(&self) -> std::io::Result<()> {
+        self.other_error.map_or(Ok(()), |code| Err(std::io::Error::from_raw_os_error(code)))
     }
 
     /// Limits the read-ahead, for a scan that is likely to end at file position `end`.
@@ -263,6 +275,9 @@ impl Verifier {
 
     fn failed_read(&mut self, error: &std::io::Error) -> String {
         self.has_failed_read = true;
+        if !is_bad_medium(error) {
+            self.other_error = error.raw_os_error();
+        }
         format!("the bytes cannot be read: {error}")
     }
 
