@@ -7,13 +7,15 @@ use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
 use ottla_engine::input::Request;
 use ottla_extension::event::{Id, Part, Record, RecordKey, Requester, Trigger, names};
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::{DeleteRecordsRequest, RequestBody, ResponseBody};
 use ottla_usage::shorten;
 use parking_lot::Mutex;
 
 /// A consumer that assigns its own partitions commits like an admin tool, but regularly. So only a connection's first
 /// such commit after this pause is an event.
 const COMMIT_PAUSE_MS: i64 = 60_000;
+/// The name of the series of a connection's [purges](is_purge). No group has an empty id.
+const PURGES: &str = "";
 
 /// A request that becomes an event if it succeeds.
 #[derive(Debug)]
@@ -24,7 +26,7 @@ pub struct AdminChange {
     requester: Requester,
 }
 
-/// The group and the time of a connection's last commit from outside a group.
+/// The group and the time of a connection's last commit from outside a group, or the time of its last purge.
 #[derive(Debug, Default)]
 pub struct LastCommit(Mutex<Option<(String, Mono)>>);
 
@@ -43,9 +45,10 @@ impl LastCommit {
 impl AdminChange {
     /// Returns `None` unless `request` is such a change. Most requests are not, so the clock is read only on demand.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the controller reports the other changes")]
-    pub fn of(request: &Request, last_commit: &LastCommit, now: impl FnOnce() -> Mono) -> Option<Box<Self>> {
+    pub fn of(request: &Request, last_commit: &LastCommit, now: impl Fn() -> Mono) -> Option<Box<Self>> {
         let group = |id: &str| Some(Id::Group(id.into()));
         let (kind, subject) = match &request.body {
+            RequestBody::DeleteRecords(it) if is_purge(it) && !last_commit.begins_series(PURGES, now()) => return None,
             RequestBody::DeleteRecords(_) => (names::RECORDS_DELETED, None),
             RequestBody::DeleteGroups(_) => (names::GROUP_DELETED, None),
             RequestBody::OffsetDelete(it) => (names::OFFSETS_DELETED, group(&it.group_id)),
@@ -102,6 +105,11 @@ impl AdminChange {
         let trigger = Some(Trigger::Request(self.requester.clone()));
         Record { trigger, ..Record::new(RecordKey::default(), self.kind, subject) }
     }
+}
+
+/// Kafka Streams trims its repartition topics twice a minute, which would displace all other events from the history.
+fn is_purge(request: &DeleteRecordsRequest) -> bool {
+    request.topics.iter().all(|topic| topic.name.ends_with("-repartition"))
 }
 
 /// Returns the sender of a request, as an event names it.

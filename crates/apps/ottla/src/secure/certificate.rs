@@ -15,7 +15,8 @@ use super::files::{self, KEY_STORE};
 use super::{NODE_USER, properties};
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
-const LIFETIME: Duration = Duration::from_secs(5 * 365 * DAY_SECONDS);
+/// Apple's systems reject a certificate that is valid for more than 825 days.
+const LIFETIME: Duration = Duration::from_secs(2 * 365 * DAY_SECONDS);
 /// A certificate is replaced if it expires within this time.
 const RENEWAL_PERIOD: Duration = Duration::from_secs(90 * DAY_SECONDS);
 /// How far a certificate is backdated, so that clients whose clocks are behind accept it.

@@ -195,6 +195,9 @@ fn replacing_or_copying_all_configs_leaves_state_alone() {
 
     fixture.run("topic create copy -c ottla.balancer.moving.partitions=0", exit::SUCCESS);
     assert!(!fixture.run("config get --topic copy", exit::SUCCESS).contains("moving"));
+
+    fixture.run("config set --topic copy ottla.balancer.moving.partitions=0 --yes", exit::SUCCESS);
+    assert!(!fixture.run("config get --topic copy", exit::SUCCESS).contains("moving"), "tools take it for drift");
 }
 
 #[test]

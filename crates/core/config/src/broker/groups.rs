@@ -89,7 +89,12 @@ keys! {
         Some("2147483647"), AtLeast(1), ReadOnly, Supported,
         "Maximum number of members in a consumer group (KIP-848).";
     GROUP_CONSUMER_ASSIGNORS: List = "group.consumer.assignors",
-        Some("uniform,range"), ListOf(&["uniform", "range"]), ReadOnly, Supported,
+        Some("uniform,range"), ListOf(&[
+            "uniform",
+            "range",
+            "org.apache.kafka.coordinator.group.assignor.UniformAssignor",
+            "org.apache.kafka.coordinator.group.assignor.RangeAssignor",
+        ]), ReadOnly, Supported,
         "Server-side assignors available to consumer groups (KIP-848). The first one is the default.";
     GROUP_CONSUMER_MIGRATION_POLICY: String = "group.consumer.migration.policy",
         Some("bidirectional"), OneOfIgnoringCase(&["disabled", "downgrade", "upgrade", "bidirectional"]), ReadOnly,

@@ -28,6 +28,14 @@ impl Assignor {
     pub fn parse(name: &str) -> Option<Self> {
         [Self::Uniform, Self::Range].into_iter().find(|assignor| assignor.name() == name)
     }
+
+    /// Like [`Self::parse`], but also accepts the name of Apache Kafka's class.
+    pub(super) fn of_setting(name: &str) -> Option<Self> {
+        match name.strip_prefix("org.apache.kafka.coordinator.group.assignor.") {
+            Some(class) => Self::parse(&class.strip_suffix("Assignor")?.to_ascii_lowercase()),
+            None => Self::parse(name),
+        }
+    }
 }
 
 /// The policy for converting non-empty groups between protocols (`group.consumer.migration.policy`).

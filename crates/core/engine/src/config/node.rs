@@ -465,7 +465,7 @@ impl Reader<'_> {
                 assignors: self
                     .get(broker::GROUP_CONSUMER_ASSIGNORS)
                     .iter()
-                    .filter_map(|it| Assignor::parse(it))
+                    .filter_map(|it| Assignor::of_setting(it))
                     .collect(),
                 migration: match self
                     .get(broker::GROUP_CONSUMER_MIGRATION_POLICY)

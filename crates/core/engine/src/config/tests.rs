@@ -20,6 +20,13 @@ fn every_key() -> Vec<&'static ConfigKey> {
 }
 
 #[test]
+fn an_assignor_can_be_named_by_its_class() {
+    let names = "org.apache.kafka.coordinator.group.assignor.RangeAssignor,uniform";
+    let config = crate::metadata::tests::driver::config(&[("group.consumer.assignors", names)]);
+    assert_eq!(Vec::from_iter(config.groups.consumer.assignors.iter().map(|it| it.name())), ["range", "uniform"]);
+}
+
+#[test]
 fn names_and_patterns_are_checked_as_their_users_read_them() {
     let is_valid = |name, value| every_key().iter().find(|key| key.name == name).unwrap().check(value).is_ok();
 

@@ -75,11 +75,24 @@ impl Controller {
     fn alter_credential(&mut self, alteration: Alteration, cause: &MetadataCause) -> Result<(), ApiError> {
         self.check_record_limit(1)?;
         let record = alteration?;
+        // Strimzi's operator stores each credential again and again, and a change closes the user's connections.
+        if self.repeats_newest(&record) {
+            return Ok(());
+        }
+
         self.check_last_user(&record)?;
         self.admit_security_records(slice::from_ref(&record), cause)?;
 
         self.emit(record);
         Ok(())
+    }
+
+    /// Whether `record` repeats its user's newest credential. Repeating an older one is a change, because a password
+    /// without a mechanism is compared with the newest.
+    fn repeats_newest(&self, record: &MetadataRecord) -> bool {
+        let MetadataRecord::UserScramCredentialRecord(new) = record else { return false };
+        let newest = self.image.security.credentials(&new.name).last();
+        newest.is_some_and(|newest| MetadataRecord::from(credential_record(&new.name, newest)) == *record)
     }
 
     /// Rejects deleting a credential of the last user, because the bootstrap passwords become valid again in a cluster

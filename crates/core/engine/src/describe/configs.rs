@@ -5,6 +5,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_collections::OrdSet;
+use ottla_config::balancer::MOVING_PARTITIONS;
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_config::topic::hold::HOLD_ACTIVE_MS;
 use ottla_protocol::ErrorCode;
@@ -79,7 +80,11 @@ fn entries(
         ResourceType::Topic if names.is_some() => {
             [topic::KEYS, topic::EXTENSIONS].into_iter().flat_map(|keys| of(keys, Source::DynamicTopic)).collect()
         }
-        ResourceType::Topic => topic_entries(&below, overrides).map(|entry| (entry, false)).collect(),
+        // Strimzi's operator deletes every override that it does not know, which would end a move's throttle.
+        ResourceType::Topic => topic_entries(&below, overrides)
+            .filter(|entry| entry.name != MOVING_PARTITIONS)
+            .map(|entry| (entry, false))
+            .collect(),
         ResourceType::ClientMetrics => of(CLIENT_METRICS, Source::DynamicClientMetrics),
         ResourceType::Group => of(GROUP, Source::DynamicGroup),
         ResourceType::BrokerLogger => {

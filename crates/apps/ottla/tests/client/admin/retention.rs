@@ -1,10 +1,11 @@
 //! What the commands say about records that are going to be deleted. Only Ottla's leaders report that.
 
+use ottla_client::{Offset, TopicPartition};
 use ottla_operations::now_ms;
 use serde_json::{Value, json};
 
 use super::column;
-use crate::testkit::{Cluster, exit};
+use crate::testkit::{Cluster, exit, wait_until};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -69,6 +70,28 @@ async fn health_warns_a_stopped_group_until_retention_waits_for_it() {
     assert_eq!(warnings(), [] as [Value; 0]);
     assert!(cluster.run("group explain billing").success().contains("waits for this group"));
     assert_eq!(cluster.retention(&topic)["is_held"], true);
+}
+
+#[tokio::test]
+async fn only_the_first_purge_of_a_series_enters_the_history() {
+    let cluster = Cluster::own(1);
+    let admin = cluster.admin_client().await;
+    let topics = ["totals-repartition", "invoices"];
+    for topic in topics {
+        cluster.run(&format!("produce {topic} --create a b c")).success();
+        for offset in 1..=3 {
+            let results = admin.delete_records([(TopicPartition::new(topic, 0), Offset::new(offset))]).await;
+            assert!(results.values().all(Result::is_ok), "{results:?}");
+        }
+    }
+
+    let trims = |topic| {
+        let incidents = cluster.items(&format!("cluster events --topic {topic}"));
+        let events = incidents.as_array().unwrap().iter().flat_map(|incident| incident["events"].as_array().unwrap());
+        events.filter(|event| event["kind"] == "records.deleted").count()
+    };
+    wait_until(|| trims("invoices") == 3);
+    assert_eq!(trims("totals-repartition"), 1);
 }
 
 #[test]

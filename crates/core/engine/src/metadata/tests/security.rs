@@ -184,6 +184,8 @@ fn credentials_are_validated_and_deleting_the_last_credential_deletes_the_user()
     let errors = [UnacceptableCredential, UnsupportedSaslMechanism, DuplicateResource, ResourceNotFound];
     assert_eq!((codes[0], &codes[1..]), (OK, &errors.map(ErrorCode::code)[..]));
     assert!(node.security_changes.is_empty(), "a new user has no connections");
+    alter_users(&mut node, &[], vec![upsertion("a", 1, 4096)]);
+    assert!(node.security_changes.is_empty(), "the same credential is no change");
     alter_users(&mut node, &[], vec![upsertion("a", 2, 8192)]);
     let all = DescribeUserScramCredentialsRequest { users: None, ..Default::default() };
     let results = call!(node, DescribeUserScramCredentials, 0, all).results;
