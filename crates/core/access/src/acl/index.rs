@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Uuid;
 
 use super::patterns::Patterns;
-use super::{Acl, HostPattern, ResourceType, WILDCARD_PRINCIPAL};
+use super::{Acl, AclFilter, HostPattern, PatternFilter, PatternType, ResourceType, WILDCARD_PRINCIPAL};
 
 /// An ACL with its id and its parsed host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,6 +91,29 @@ impl Acls {
     /// Returns all ACLs in id order.
     pub fn iter(&self) -> impl Iterator<Item = (Uuid, &Acl)> {
         self.by_id.iter().map(|(id, acl)| (*id, &**acl))
+    }
+
+    /// Returns the ACLs that `filter` selects, in id order. If it names a principal and a pattern, no others are visited.
+    pub fn selected_by<'a>(&'a self, filter: &AclFilter) -> impl Iterator<Item = (Uuid, &'a Acl)> {
+        let indexed = self.entries_for(filter);
+        let scanned = indexed.is_none().then(|| self.iter());
+
+        let indexed = indexed.into_iter().flatten().map(|entry| (entry.id, &*entry.acl));
+        indexed.chain(scanned.into_iter().flatten()).filter(|(_, acl)| filter.matches(acl))
+    }
+
+    /// Returns `None` unless `filter` names a principal and a pattern.
+    fn entries_for(&self, filter: &AclFilter) -> Option<&[Entry]> {
+        let pattern_type = match filter.pattern {
+            PatternFilter::Literal => PatternType::Literal,
+            PatternFilter::Prefixed => PatternType::Prefixed,
+            PatternFilter::Any | PatternFilter::Match => return None,
+        };
+        let resource_type = filter.resource_type?;
+        let name = filter.resource_name.as_deref()?;
+
+        let own = self.by_principal.get(filter.principal.as_deref()?);
+        Some(own.and_then(|own| own.get(resource_type, pattern_type, name)).map_or(&[], Vec::as_slice))
     }
 
     /// Returns the number of ACLs.

@@ -134,7 +134,7 @@ impl Controller {
         DeleteAclsResponse { filter_results, ..Default::default() }
     }
 
-    /// Rejects a request with too many filters. Each filter scans all ACLs, and the controller handles no heartbeats
+    /// Rejects a request with too many filters. A filter may scan all ACLs, and the controller handles no heartbeats
     /// during the scan.
     fn check_filter_count(&self, request: &DeleteAclsRequest) -> Result<(), ApiError> {
         let count = self.image.security.acls().len();
@@ -149,7 +149,7 @@ impl Controller {
 
     fn select_acls(&self, filter: &DeleteAclsFilter, limit: usize) -> Result<Vec<(Uuid, &Acl)>, ApiError> {
         let filter = acl_filter(filter)?;
-        let matching = self.image.security.acls().iter().filter(|(_, acl)| filter.matches(acl));
+        let matching = self.image.security.acls().selected_by(&filter);
         let selected: Vec<_> = matching.take(limit + 1).collect();
         if selected.len() > limit {
             let message = format!("A request may delete at most {MAX_RECORDS_PER_OPERATION} ACLs: narrow the filter.");
