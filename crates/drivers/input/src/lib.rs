@@ -11,28 +11,45 @@ use std::path::Path;
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
+/// The size of the largest file or stream of settings, certificates or passwords. A larger one was given by mistake.
+pub const MAX_SETTINGS_BYTES: usize = 16 << 20;
+
 /// Returns a reader of `source` as UTF-8. Bytes that follow no byte order mark pass unchanged, valid or not.
 pub fn decoder(source: impl Read) -> impl Read {
     DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(source)
+}
+
+/// Reads all of `source`, without decoding it.
+///
+/// # Errors
+/// `source` cannot be read. [`io::ErrorKind::FileTooLarge`] if it has more than [`MAX_SETTINGS_BYTES`].
+pub fn read_bytes(source: impl Read) -> io::Result<Vec<u8>> {
+    read_within(source, MAX_SETTINGS_BYTES)
 }
 
 /// Reads all of `source` through a [`decoder`], for a format whose comments may have any encoding. The format's parser
 /// must check the rest.
 ///
 /// # Errors
-/// `source` cannot be read.
+/// As [`read_bytes`].
 pub fn read_unchecked(source: impl Read) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    decoder(source).read_to_end(&mut bytes)?;
-    Ok(bytes)
+    read_bytes(decoder(source))
 }
 
 /// Reads all of `source` as text.
 ///
 /// # Errors
-/// `source` cannot be read. [`io::ErrorKind::InvalidData`] names a line that is not text.
+/// As [`read_bytes`]. [`io::ErrorKind::InvalidData`] names a line that is not text.
 pub fn read_text(source: impl Read) -> io::Result<String> {
-    let text = String::from_utf8(read_unchecked(source)?).map_err(|error| {
+    read_text_within(source, MAX_SETTINGS_BYTES)
+}
+
+/// Like [`read_text`], with another limit on the size of the text.
+///
+/// # Errors
+/// As [`read_text`].
+pub fn read_text_within(source: impl Read, max_bytes: usize) -> io::Result<String> {
+    let text = String::from_utf8(read_within(decoder(source), max_bytes)?).map_err(|error| {
         let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
         not_text(valid, "is not UTF-8")
     })?;
@@ -49,6 +66,14 @@ pub fn read_text(source: impl Read) -> io::Result<String> {
 /// As [`read_text`].
 pub fn read_text_file(path: impl AsRef<Path>) -> io::Result<String> {
     read_text(File::open(path)?)
+}
+
+fn read_within(source: impl Read, max_bytes: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if source.take(max_bytes as u64 + 1).read_to_end(&mut bytes)? > max_bytes {
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is larger than {max_bytes} bytes")));
+    }
+    Ok(bytes)
 }
 
 /// `valid` is all that precedes the offending byte.
@@ -69,6 +94,17 @@ mod tests {
         for file in ["café\r\n😀".as_bytes(), marked.as_bytes(), &little_endian, &big_endian] {
             assert_eq!(read_text(file).unwrap(), "café\r\n😀");
         }
+    }
+
+    #[test]
+    fn an_endless_source_is_refused() {
+        let endless = || io::repeat(b'x');
+        for result in
+            [read_bytes(endless()).map(drop), read_unchecked(endless()).map(drop), read_text(endless()).map(drop)]
+        {
+            assert_eq!(result.unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        }
+        assert_eq!(read_text_within(&b"abc"[..], 3).unwrap(), "abc");
     }
 
     #[test]

@@ -127,7 +127,7 @@ impl Source {
         }
 
         let path = Path::new(value);
-        let bytes = if property == CA_LOCATION && path.is_dir() { read_authorities(path) } else { fs::read(path) };
+        let bytes = if property == CA_LOCATION && path.is_dir() { read_authorities(path) } else { read_file(path) };
         let bytes = bytes.map_err(|error| TlsError::new(property, format!("cannot read {value}: {error}")))?;
         Ok(Some(Self { property, path: Some(value.to_owned()), bytes }))
     }
@@ -188,5 +188,9 @@ fn read_authorities(dir: &Path) -> io::Result<Vec<u8>> {
 
     // A reload compares the content, so the order must be stable.
     paths.sort();
-    Ok(paths.iter().map(fs::read).collect::<io::Result<Vec<_>>>()?.concat())
+    Ok(paths.iter().map(|path| read_file(path)).collect::<io::Result<Vec<_>>>()?.concat())
+}
+
+fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    ottla_input::read_bytes(fs::File::open(path)?)
 }

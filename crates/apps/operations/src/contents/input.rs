@@ -25,15 +25,14 @@ impl Input {
 
     /// Reads a text, which errors call `path`. It stops at the limit, so `source` may be endless.
     pub(super) fn read(&mut self, path: &Path, source: impl Read) -> Result<String, Rejection> {
-        let allowed_bytes = MAX_BYTES.saturating_sub(self.read_bytes) as u64;
-        let mut source = source.take(allowed_bytes + 1);
-        let text = ottla_input::read_text(&mut source);
-
-        // The limit may have cut a character, so it comes before any other error.
-        if source.limit() == 0 {
-            return Err(too_large(path));
-        }
-        let text = text.map_err(|error| Rejection::unreadable_file(path, &error))?;
+        let text =
+            ottla_input::read_text_within(source, MAX_BYTES.saturating_sub(self.read_bytes)).map_err(|error| {
+                if error.kind() == std::io::ErrorKind::FileTooLarge {
+                    too_large(path)
+                } else {
+                    Rejection::unreadable_file(path, &error)
+                }
+            })?;
 
         self.count(path, &text)?;
         Ok(text)

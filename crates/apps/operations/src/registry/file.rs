@@ -22,16 +22,14 @@ pub fn read_schema_file(path: &Path, format: Option<Format>) -> Result<Definitio
     })?;
 
     let unreadable = |error| Rejection::unreadable_file(path, &error);
-    let mut source = ottla_input::decoder(open(path).map_err(unreadable)?).take(MAX_SCHEMA_BYTES as u64 + 1);
-    let text = ottla_input::read_text(&mut source);
+    let text = match ottla_input::read_text_within(open(path).map_err(unreadable)?, MAX_SCHEMA_BYTES) {
+        Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
+            let message = format!("{} is larger than {MAX_SCHEMA_BYTES} bytes", path.display());
+            return Err(Rejection::new(Failure::Invalid, message));
+        }
+        text => text.map_err(unreadable)?,
+    };
 
-    // The size comes first, because the limit may have cut a character in two.
-    if source.limit() == 0 {
-        let message = format!("{} is larger than {MAX_SCHEMA_BYTES} bytes", path.display());
-        return Err(Rejection::new(Failure::Invalid, message));
-    }
-
-    let text = text.map_err(unreadable)?;
     Ok(Definition { format, text, references: Vec::new() })
 }
 
