@@ -47,9 +47,9 @@ def test_groups_work_on_a_full_disk_and_writes_resume(file_system, directory, cl
     cluster.ottla("consume", "orders", "--group", "billing", "--limit", 1)
     allocate(volume / "small", 64 * MIB)
     allocate(volume / "large", shutil.disk_usage(volume).total)
-    wait_until(lambda: not is_written(), "the disk is full")
+    wait_until(lambda: not is_written(), "the full disk accepts writes")
 
     assert "first" in cluster.ottla("consume", "orders", "--group", "audit", "--exit-at-end")
 
     (volume / "small").unlink()
-    wait_until(is_written, "writes resume")
+    wait_until(is_written, "writes have not resumed")

@@ -9,8 +9,15 @@ use crate::error::{Error, Result};
 pub(crate) type Properties = Vec<(String, String)>;
 
 pub(crate) fn read_properties(path: &Path) -> Result<Properties> {
-    let file = File::open(path).and_then(ottla_input::read_unchecked);
-    let file = file.map_err(|error| Error::file("read", path, &error))?;
+    parse_properties(path, &read_file(path)?)
+}
+
+pub(crate) fn read_file(path: &Path) -> Result<Vec<u8>> {
+    File::open(path).and_then(ottla_input::read_unchecked).map_err(|error| Error::file("read", path, &error))
+}
+
+/// Parses the content of the file at `path`.
+pub(crate) fn parse_properties(path: &Path, file: &[u8]) -> Result<Properties> {
     let properties = ottla_protocol::properties::parse(file)
         .map_err(|error| Error::usage(format!("{} is not a valid properties file", path.display())).why(error))?;
     Ok(properties.into_iter().map(|property| (property.key, property.value)).collect())

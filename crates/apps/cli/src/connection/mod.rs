@@ -1,6 +1,7 @@
 //! Which cluster to connect to, and with which client properties.
 
 mod bootstrap;
+mod dialects;
 mod sources;
 mod standard;
 mod unknown;
@@ -21,7 +22,7 @@ pub(crate) use self::standard::{BOOTSTRAP_SERVERS, ClientKind};
 use self::standard::{REGISTRY_URL, SECURITY_PROTOCOL};
 use crate::error::{Error, Result};
 use crate::profile_store::Profiles;
-use crate::properties::{Properties, read_properties, value_of};
+use crate::properties::{Properties, value_of};
 use crate::terminal::{warning_line, write_diagnostic};
 use crate::units::{parse_key_value, parse_positive_duration};
 
@@ -158,7 +159,7 @@ impl ConnectionArgs {
         }
 
         if let Some(path) = &self.config_file {
-            sources.push(Source::file(path.display().to_string(), read_properties(path)?));
+            sources.push(Source::file(path.display().to_string(), dialects::read(path)?));
         }
 
         sources.push(Source::typed("-X", self.properties.clone()));
