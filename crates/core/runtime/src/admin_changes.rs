@@ -1,5 +1,6 @@
 //! Turns the admin changes that write no metadata record into events for the history, with their user (ADR 0035).
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use ottla_engine::Mono;
@@ -24,6 +25,8 @@ pub struct AdminChange {
     /// `None` if the response names the subjects.
     subject: Option<Id>,
     requester: Requester,
+    /// The offset below which the request deletes records, by partition.
+    trims: BTreeMap<Part, i64>,
 }
 
 /// The group and the time of a connection's last commit from outside a group, or the time of its last purge.
@@ -63,7 +66,9 @@ impl AdminChange {
             RequestBody::RemoveRaftVoter(it) => (names::VOTER_REMOVED, Some(Id::Controller(it.voter_id))),
             _ => return None,
         };
-        Some(Box::new(Self { kind, subject, requester: requester(&Caller::from_request(request)) }))
+
+        let trims = if let RequestBody::DeleteRecords(it) = &request.body { trims_of(it) } else { BTreeMap::new() };
+        Some(Box::new(Self { kind, subject, requester: requester(&Caller::from_request(request)), trims }))
     }
 
     /// Returns the events for the parts of the change that have succeeded. Their keys are not set.
@@ -77,7 +82,11 @@ impl AdminChange {
                 for topic in &response.topics {
                     for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
                         let part = Part { topic: topic.name.as_str().into(), partition: partition.partition_index };
-                        events.push(self.record(Id::Partition(part)).with("offset", partition.low_watermark));
+
+                        // A mirror repeats a trim every few seconds while the hold of its copy keeps records.
+                        if self.trims.get(&part).is_some_and(|offset| *offset <= partition.low_watermark) {
+                            events.push(self.record(Id::Partition(part)).with("offset", partition.low_watermark));
+                        }
                     }
                 }
             }
@@ -105,6 +114,17 @@ impl AdminChange {
         let trigger = Some(Trigger::Request(self.requester.clone()));
         Record { trigger, ..Record::new(RecordKey::default(), self.kind, subject) }
     }
+}
+
+fn trims_of(request: &DeleteRecordsRequest) -> BTreeMap<Part, i64> {
+    let mut trims = BTreeMap::new();
+    for topic in &request.topics {
+        for partition in &topic.partitions {
+            let part = Part { topic: topic.name.as_str().into(), partition: partition.partition_index };
+            trims.insert(part, partition.offset);
+        }
+    }
+    trims
 }
 
 /// Kafka Streams trims its repartition topics twice a minute, which would displace all other events from the history.

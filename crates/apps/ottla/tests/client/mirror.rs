@@ -134,6 +134,28 @@ async fn a_group_moves_back_and_forth_at_its_offsets_while_producers_are_turned_
 }
 
 #[test]
+fn a_readable_copy_keeps_held_records_and_only_the_finished_trim_enters_the_history() {
+    let it = Move::to(Cluster::own_with(1, &["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=500"]));
+    run(&it.source, "config set --topic orders ottla.retention.hold.groups=billing").success();
+    let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --readable").split(' ')));
+    it.destination.await_topic("orders");
+    run(&it.destination, &format!("mirror move shop billing --source {}", it.source.bootstrap())).success();
+
+    let items = |line| run(&it.destination, line).json()["items"].take();
+    run(&it.source, "topic trim orders --partition 0 --before 30 --yes").success();
+    wait_until(|| items("topic describe orders -o json")[0]["partitions"][0]["log_start_offset"] == 20);
+    assert_eq!(run(&it.destination, "consume orders --group billing --exit-at-end").success(), "new\n".repeat(10));
+
+    let trims = || {
+        let incidents = items("cluster events --topic orders -o json");
+        let events = incidents.as_array().unwrap().iter().flat_map(|incident| incident["events"].as_array().unwrap());
+        Vec::from_iter(events.filter(|it| it["kind"] == "records.deleted").map(|it| it["d"]["offset"].clone()))
+    };
+    wait_until(|| !trims().is_empty());
+    assert_eq!(trims(), [30]);
+}
+
+#[test]
 fn a_mirror_is_deleted_once_its_groups_have_given_up_their_offsets_as_advised() {
     let it = Move::to(Cluster::own(1));
     let _process = it.destination.spawn(&Vec::from_iter(it.line("run shop --readable").split(' ')));
