@@ -296,6 +296,8 @@ pub struct History {
     pub is_cluster: bool,
     /// Whether partitions have several replicas, so that a leader may wait for followers.
     pub is_replicated: bool,
+    /// Whether `acks=1` waits only for the leader's write, because flushes are off.
+    pub has_leader_only_acks: bool,
     /// Whether the readers have read every partition to its end, after the last write.
     pub is_drained: bool,
     /// The operations, in completion order.

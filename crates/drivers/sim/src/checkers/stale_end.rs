@@ -5,8 +5,8 @@
 //! return a stale end offset.
 
 use super::Anomaly;
-use super::acknowledged::by_partition;
-use crate::history::{History, OpKind};
+use super::acknowledged::{Batches, by_partition};
+use crate::history::{Excuse, History, OpKind};
 
 const NAME: &str = "stale-end";
 
@@ -15,9 +15,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for op in &history.operations {
         if let OpKind::EndOffset { tp, offset: Some(reported) } = &op.kind
-            && let Some(end) = partitions.get(tp).and_then(|batches| batches.end_before(op.invoked))
+            && let Some(batches) = partitions.get(tp)
+            && let Some(end) = batches.end_before(op.invoked)
             && !history.exempts_stale(NAME, op)
-            && *reported < end
+            && history.is_unexcused(NAME, *reported < end, Excuse::LeaderOnlyAck, |_| {
+                history.has_leader_only_acks && lacks_only_acks_1(batches, *reported, op.invoked)
+            })
         {
             let detail = format!(
                 "{tp} was acknowledged up to {end} at {} us, but process {} then received end offset {reported}",
@@ -28,4 +31,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     }
 
     found
+}
+
+/// Returns whether all batches beyond `end` that were acknowledged before `us` had `acks=1`. Even on one node, their
+/// commit waits for the flush of an earlier batch of a transaction.
+fn lacks_only_acks_1(batches: &Batches<'_>, end: i64, us: u64) -> bool {
+    let mut lacking = batches.all.iter().filter(|batch| batch.send.completed < us && batch.offsets.end > end);
+    lacking.all(|batch| matches!(batch.send.kind, OpKind::Send { acks: 1, .. }))
 }

@@ -43,6 +43,8 @@ pub enum Excuse {
     DroppedFsync,
     /// A node has lost power while flushes were off.
     PowerLoss,
+    /// With flushes off, an `acks=1` write was acknowledged before its commit.
+    LeaderOnlyAck,
     /// The files of a log were damaged.
     Damage,
     /// A broker's wall clock was ahead.

@@ -19,8 +19,9 @@ impl Simulation {
         // Restore completion order, because some operations are recorded after their completion time.
         self.history.operations.sort_by_key(|op| op.completed);
 
+        self.history.has_leader_only_acks = !self.plan.flushes_before_ack;
         let may_lose_leader = self.plan.replication_factor() > 1 || self.plan.crash != CrashKind::Process;
-        if may_lose_leader && !self.plan.flushes_before_ack {
+        if may_lose_leader && self.history.has_leader_only_acks {
             self.history.discard_leader_only_acks();
         }
 

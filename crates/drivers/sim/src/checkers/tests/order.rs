@@ -36,6 +36,18 @@ fn end_offset_excludes_acknowledged_record() {
 }
 
 #[test]
+fn only_an_acks_1_write_without_flushes_may_be_acknowledged_before_the_end_includes_it() {
+    let is_stale = |acks, has_leader_only_acks| {
+        let kind =
+            OpKind::Send { tp: tp(0), values: vec![(1, 1001)], acks, is_exactly_once: true, base_offset: Some(0) };
+        let end = op(6, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(0) });
+        let history = history(vec![op(0, Outcome::Ok, kind), end], vec![record(0, 1)]);
+        anomalies(&History { has_leader_only_acks, ..history }).contains(&"stale-end")
+    };
+    assert_eq!([is_stale(1, true), is_stale(1, false), is_stale(-1, true)], [false, true, true]);
+}
+
+#[test]
 fn acknowledged_record_is_never_delivered() {
     let records = vec![record(0, 1), record(1, 2)];
     let read = |count: usize, is_drained| {
