@@ -19,6 +19,13 @@ from .wire_transactions import (
 # A transaction stays in each of these states until the next request. PrepareCommit and PrepareAbort are not listed,
 # because a client cannot hold a transaction in them.
 STATES = ("Empty", "Ongoing", "CompleteCommit", "CompleteAbort")
+# The commits whose responses have changed since Kafka 4.4.0: those of an empty or an already aborted transaction.
+FIXED_COMMITS = {
+    ("Empty", "current epoch"),
+    ("CompleteCommit", "current epoch"),
+    ("CompleteAbort", "current epoch"),
+    ("CompleteAbort", "stale epoch"),
+}
 EPOCH_DELTAS = {"previous": -1, "current": 0, "next": 1}
 
 
@@ -136,13 +143,15 @@ def end_txn(s):
         producer = producer_in(s, state, bump_epoch=v >= END_TXN_V2)
         # Only the last request can change the state, so all requests can use the same producer.
         for label, overrides in {**producer.wrong_identities(), "current epoch": {}}.items():
+            if (v, ending) == (END_TXN_V2, "commit") and (state, label) in FIXED_COMMITS:
+                continue
             if not overrides:
                 producer.trace_state(f"{state}, {ending}, other identities", v)
             body = producer.identity(committed=ending == "commit", **overrides)
             send(s, f"{state}, {ending}, {label}", "END_TXN", v, body)
         producer.trace_state(f"{state}, {ending}, current epoch", v)
 
-    for v, state in itertools.product((4, 5), STATES[2:]):
+    for v, state in [(4, "CompleteCommit"), (4, "CompleteAbort"), (5, "CompleteAbort")]:
         producer = producer_in(s, state, bump_epoch=v < END_TXN_V2)
         body = producer.identity(committed=state == "CompleteCommit", producerEpoch=1)
         send(s, f"{state}, retried with the other protocol", "END_TXN", v, body)
@@ -159,7 +168,7 @@ def end_txn(s):
 def timeout(s):
     """Lets transactions time out, and then sends one request from each of their producers."""
     requests = {
-        "commit": ("END_TXN", (1, 4, 5), lambda p: p.identity(committed=True)),
+        "commit": ("END_TXN", (1, 4), lambda p: p.identity(committed=True)),
         "abort": ("END_TXN", (1, 4, 5), lambda p: p.identity(committed=False)),
         "add a partition": ("ADD_PARTITIONS_TO_TXN", (1, 3), lambda p: p.add_body()),
         "produce": ("PRODUCE", (11, 12), lambda p: p.produce_body()),

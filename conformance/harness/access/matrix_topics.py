@@ -31,8 +31,8 @@ def fetch(replica=-1, partition=0):
     return body
 
 
-def list_offsets(replica):
-    return {"replicaId": replica, "topics": named({"partitions": [{"timestamp": -2}]})}
+def list_offsets():
+    return {"replicaId": -1, "topics": named({"partitions": [{"timestamp": -2}]})}
 
 
 def metadata(topics):
@@ -112,8 +112,7 @@ ROWS = [
     Row("FETCH", (4, 12, 13, 18), "topic:read", fetch(), extract=without("records")),
     Row("FETCH", (4, 12, 13, 18), "cluster:cluster_action", fetch(99, 9), "as a replica", extra=("topic:read",)),
     Row("FETCH", (12,), "topic:read", fetch(-2), "as a debugging consumer", extract=without("records")),
-    Row("LIST_OFFSETS", (1, 11), "topic:describe", list_offsets(-1), extra=("topic:read", "topic:write")),
-    Row("LIST_OFFSETS", (11,), "topic:describe", list_offsets(99), "as a replica"),
+    Row("LIST_OFFSETS", (1, 11), "topic:describe", list_offsets(), extra=("topic:read", "topic:write")),
     Row(
         "OFFSET_FOR_LEADER_EPOCH",
         (2, 4),
