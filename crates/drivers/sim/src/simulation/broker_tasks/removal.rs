@@ -39,6 +39,11 @@ impl Simulation {
     }
 
     pub(super) fn decide_on_removal(&mut self, at: usize, step: &RemovalStep, view: &View) {
+        // The registry's topic gets three replicas. On three brokers, that would block a removal that has begun.
+        if self.plan.validates_schemas && view.image.topics.by_name("_schemas").is_none() {
+            return;
+        }
+
         let broker = self.plan.node_id(at).get();
         let layout = layout_of(view);
         let plan = ottla_planner::plan(&layout, &Goals::drain(&[broker]));
