@@ -59,7 +59,8 @@ def test_stopped_group_has_unread_records_where_it_never_committed(drill):
 @pytest.mark.provokes("expiring_records")
 @pytest.mark.soak
 def test_retention_is_about_to_overtake_stopped_groups(drill):
-    cluster = drill.start()
+    # With these defaults, a test can make records old by backdating them.
+    cluster = drill.start(1, {"ottla.defaults": "kafka"})
     cluster.ottla("topic", "create", "orders", "--partitions", 1, "-c", "retention.ms=3d")
     cluster.ottla("produce", "orders", "--timestamp", "-61h", "a", "b", "c")
     for group in ("abandoned", "audit", "billing"):
