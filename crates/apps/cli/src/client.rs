@@ -1,8 +1,7 @@
 //! `ottla client`.
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
+use ottla_collections::OrdSet;
 use ottla_operations::activity::{self, Client, ClientListing, ClientQuery};
 
 use crate::context::Context;
@@ -78,7 +77,7 @@ async fn list(cx: &Context, with_old: bool) -> Result<Report> {
     listing.items.retain(|it| with_old || it.connections > 0 || it.last_seen_ms >= now_ms() - RECENT_MS);
 
     let rows = listing.items.iter().map(|client| {
-        let mut topics = BTreeSet::from_iter(client.produces.iter().map(|it| &it.topic));
+        let mut topics = OrdSet::from_iter(client.produces.iter().map(|it| &it.topic));
         topics.extend(client.consumes.iter().map(|it| &it.topic));
 
         [

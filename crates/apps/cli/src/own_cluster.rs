@@ -1,11 +1,11 @@
 //! How the clients that `ottla start` runs reach the nodes of the same process.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::transport::Connector;
 use ottla_client::{Admin, AdminConfig, Builder, ProducerConfig, Settings};
+use ottla_collections::OrdMap;
 use ottla_operations::contents::Contents;
 use ottla_operations::registry::{Location, Registry};
 use ottla_protocol::ids::TopicId;
@@ -45,9 +45,9 @@ impl OwnCluster<'_> {
     ///
     /// # Errors
     /// The cluster does not respond.
-    pub async fn topic_ids(self, contents: &Contents) -> Result<BTreeMap<String, TopicId>, String> {
+    pub async fn topic_ids(self, contents: &Contents) -> Result<OrdMap<String, TopicId>, String> {
         if contents.is_empty() {
-            return Ok(BTreeMap::new());
+            return Ok(OrdMap::new());
         }
 
         let admin = self.admin().await.map_err(|error| error.to_string())?;

@@ -1,11 +1,11 @@
 //! `ottla quota`.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
+use ottla_collections::OrdMap;
 use ottla_operations::changes::QuotaEdit;
 use ottla_operations::plan::Approved;
 use ottla_operations::quotas::{self, flag, parse_byte_rate, parse_key, parse_number};
@@ -117,7 +117,7 @@ struct EntityArgs {
 #[derive(Debug, Serialize)]
 struct Item<'a> {
     /// The names by entity type. `None` stands for the default.
-    entity: BTreeMap<&'static str, Option<String>>,
+    entity: OrdMap<&'static str, Option<String>>,
     key: &'a str,
     value: f64,
 }

@@ -1,10 +1,10 @@
 //! The clients and the events of a cluster, which only Ottla's brokers report (ADR 0035). Neither needs a controller.
 
-use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_collections::OrdMap;
 use ottla_extension::report::{ClientsRequest, EventsRequest};
 use ottla_health::own::{SAMPLE_PREFIX, client_purpose};
 use ottla_health::{Kind, Problem, Severity, Subject, attribute_to_hold, group_by_cause, rules};
@@ -111,7 +111,7 @@ fn is_left_by_sample(client: &ottla_usage::Client) -> bool {
 }
 
 fn with_findings(clients: Vec<ottla_usage::Client>, problems: &[Problem]) -> Vec<Client> {
-    let mut by_subject = BTreeMap::<Subject, Vec<Problem>>::new();
+    let mut by_subject = OrdMap::<Subject, Vec<Problem>>::new();
     for mut problem in problems.iter().cloned() {
         // One problem can have thousands of clients, and each copy would list them all.
         for subject in std::mem::take(&mut problem.subjects) {

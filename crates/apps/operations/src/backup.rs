@@ -1,11 +1,11 @@
 //! The status of an Ottla cluster's backup, and requests to update or purge it (ADR 0026).
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, Result};
+use ottla_collections::OrdMap;
 use ottla_config::broker;
 pub use ottla_extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
 use ottla_extension::report::BackupStatusRequest;
@@ -54,7 +54,7 @@ fn combine(reports: &[BackupStatus]) -> Option<BackupStatus> {
 fn combine_deleted_topics(latest: &BackupStatus, reports: &[BackupStatus]) -> Vec<DeletedTopic> {
     let all = reports.iter().flat_map(|report| &report.deleted_topics);
     let uploading = all.filter(|topic| topic.state == DeletedTopicState::Uploading);
-    let mut by_id = BTreeMap::new();
+    let mut by_id = OrdMap::new();
     for topic in uploading.chain(&latest.deleted_topics) {
         by_id.insert(&topic.id, topic);
     }

@@ -1,10 +1,9 @@
 //! Finds the settings on which the brokers disagree. Each broker applies its own `server.properties`, so one of them
 //! can delete records that the others would keep, or reject requests that they would accept.
 
-use std::collections::BTreeMap;
-
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_client::{Admin, ErrorCode, NodeId};
+use ottla_collections::OrdMap;
 use ottla_config::broker;
 
 use crate::Listing;
@@ -30,7 +29,7 @@ pub(crate) async fn differences(admin: &Admin, brokers: &[NodeId]) -> Listing<St
     let names = Vec::from_iter(names.map(str::to_owned));
 
     let resources = Vec::from_iter(brokers.iter().copied().map(ConfigResource::Broker));
-    let mut brokers_by_value = BTreeMap::<&str, BTreeMap<String, Vec<NodeId>>>::new();
+    let mut brokers_by_value = OrdMap::<&str, OrdMap<String, Vec<NodeId>>>::new();
     for (resource, described) in admin.describe_named_configs(resources, &names).await {
         let ConfigResource::Broker(broker) = resource else { continue };
         let mut add = |name, value| brokers_by_value.entry(name).or_default().entry(value).or_default().push(broker);

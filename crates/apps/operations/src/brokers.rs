@@ -1,11 +1,11 @@
 //! The brokers of a cluster and their load.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 pub use ottla_extension::status::BrokerCondition;
 use ottla_health::snapshot;
 use schemars::JsonSchema;
@@ -138,7 +138,7 @@ fn summarize(
     fenced: &[BrokerDescription],
     log_dirs: &Results<NodeId, Vec<LogDir>>,
 ) -> Vec<BrokerSummary> {
-    let mut brokers = BTreeMap::<NodeId, BrokerSummary>::new();
+    let mut brokers = OrdMap::<NodeId, BrokerSummary>::new();
     for broker in fenced.iter().chain(&metadata.brokers) {
         let address = if broker.host.contains(':') {
             format!("[{}]:{}", broker.host, broker.port)

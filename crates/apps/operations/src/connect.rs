@@ -1,11 +1,11 @@
 //! A client for the REST API of a Kafka Connect worker.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +84,7 @@ impl Worker {
             status: Reported,
         }
 
-        let all: BTreeMap<String, Expanded> =
+        let all: OrdMap<String, Expanded> =
             self.0.json(Method::GET, "/connectors?expand=status", Bytes::new(), timeout).await?;
         let connector = |Reported { name, r#type, connector: status, tasks }| Connector { name, r#type, status, tasks };
         Ok(all.into_values().map(|it| connector(it.status)).collect())

@@ -1,10 +1,10 @@
 //! Recent denials and rebalances, and the sizes of tiered partitions, which only Ottla's brokers report (ADR 0038).
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 pub use ottla_extension::access::DeniedAction;
 pub use ottla_extension::rebalance::{PollTimeout, Rebalance};
 use ottla_extension::remote::TieredSize;
@@ -13,7 +13,7 @@ use ottla_extension::report::{DenialsRequest, RebalancesRequest, Report, TieredS
 use crate::{DETAIL_TIMEOUT, Listing};
 
 /// Returns the sizes of the tiered partitions whose leaders report them.
-pub(crate) async fn tiered_sizes(admin: &Admin) -> BTreeMap<TopicPartition, TieredSize> {
+pub(crate) async fn tiered_sizes(admin: &Admin) -> OrdMap<TopicPartition, TieredSize> {
     let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
     let reports = join_all(brokers.iter().map(|it| read(admin, it.id, &TieredSizesRequest))).await;
     reports.into_iter().flatten().flatten().map(|it| (TopicPartition::new(&*it.topic, it.partition), it)).collect()
@@ -81,7 +81,7 @@ impl<T> Reports<T> {
 
     /// Names the brokers whose `entries` are missing. `unsupported` is the reason for those that lack the report.
     pub(crate) fn warnings(&self, entries: &str, unsupported: &str) -> Vec<String> {
-        let mut missing = BTreeMap::<String, Vec<String>>::new();
+        let mut missing = OrdMap::<String, Vec<String>>::new();
         let mut miss = |id: NodeId, why: String| missing.entry(why).or_default().push(format!("broker {id}"));
         for (id, error) in &self.failures {
             miss(*id, if is_unsupported(error) { unsupported.to_owned() } else { error.to_string() });

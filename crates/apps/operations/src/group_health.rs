@@ -1,11 +1,11 @@
 //! Collects the facts about groups and their clients, for `ottla-health` to judge.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join;
 use ottla_client::admin::GroupType;
 use ottla_client::{Admin, ErrorCode, Result};
+use ottla_collections::OrdSet;
 use ottla_health::rules::Unobserved;
 use ottla_health::{Problem, group_by_cause, rules};
 use ottla_lag::{GroupLag, Verdict};
@@ -105,7 +105,7 @@ async fn reported(admin: &Admin, lag: &GroupLag) -> Result<Listing<Problem>> {
     let mut brokers = Vec::from_iter(metadata.brokers.iter().map(|broker| broker.id));
     brokers.retain(|broker| !admin.avoided_brokers().any(|avoided| avoided == *broker));
 
-    let mut leaders = BTreeSet::new();
+    let mut leaders = OrdSet::new();
     if lag.group.group_type == GroupType::Share {
         leaders.extend(lag.partitions.iter().filter_map(|partition| partition.leader.node));
     }

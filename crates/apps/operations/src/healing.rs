@@ -1,9 +1,10 @@
 //! The plan of self-healing, computed by a client with the same planner as in the controller (ADR 0034).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use ottla_client::admin::{Metadata, Reassignment};
 use ottla_client::{Admin, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_planner::{Blocked, Disk, Goals, Obstacle, Pause};
 
 use crate::failure::{Error, Failure, Rejection};
@@ -29,7 +30,7 @@ pub struct Recommendation {
     /// What cannot be healed, as one sentence per broker and cause.
     pub obstacles: Vec<String>,
     /// The brokers that those obstacles concern.
-    pub blocked_brokers: BTreeSet<i32>,
+    pub blocked_brokers: OrdSet<i32>,
     /// The rate at which the controller would move the replicas.
     pub throttle_bytes_per_second: u64,
 }
@@ -62,7 +63,7 @@ impl Recommendation {
             plan: Plan::default(),
             voter: None,
             obstacles: Vec::new(),
-            blocked_brokers: BTreeSet::new(),
+            blocked_brokers: OrdSet::new(),
             throttle_bytes_per_second: status.throttle_bytes_per_second,
         };
 
@@ -117,7 +118,7 @@ impl Recommendation {
     /// Describes the changes, as one phrase per reason.
     #[must_use]
     pub fn summary(&self) -> Vec<String> {
-        let mut sizes = BTreeMap::<&str, Vec<Option<u64>>>::new();
+        let mut sizes = OrdMap::<&str, Vec<Option<u64>>>::new();
         for planned in &self.plan.moves {
             sizes.entry(planned.reason.as_deref().unwrap_or_default()).or_default().push(planned.size_bytes);
         }
@@ -190,7 +191,7 @@ fn brokers_to_relieve(layout: &ottla_planner::Layout, percent: u64) -> Vec<i32> 
 }
 
 fn describe_obstacles(blocked: &[Blocked]) -> Vec<String> {
-    let mut counts = BTreeMap::<_, usize>::new();
+    let mut counts = OrdMap::<_, usize>::new();
     for entry in blocked {
         *counts.entry((entry.broker, entry.obstacle)).or_default() += 1;
     }

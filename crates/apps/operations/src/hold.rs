@@ -1,10 +1,10 @@
 //! What a topic's hold keeps (ADR 0048).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, ErrorCode, Offset, Result, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::topic::hold::{HOLD_ACTIVE_MS, Hold};
 use ottla_extension::forecast::Forecast;
 use ottla_extension::share::PROGRESS_GROUP_SUFFIX;
@@ -60,7 +60,7 @@ pub(crate) async fn used_default_hold(admin: &Admin, resource: &ConfigResource) 
         partitions.retain(|partition| *partition.topic == **topic);
     }
 
-    let mut holding = BTreeMap::new();
+    let mut holding = OrdMap::new();
     for (partition, forecast) in admin.forecast_retention(partitions.into_iter().map(|it| (it, Offset::ZERO))).await {
         if let Ok(Some(Forecast { now, deletion: Some(deletion), max_idle_ms: Some(max_idle_ms), .. })) = forecast
             && deletion.time().is_some_and(|time| time <= now)
@@ -120,7 +120,7 @@ impl Holders {
 }
 
 async fn read_groups(admin: &Admin, hold: &Hold, warnings: &mut Vec<String>) -> Result<Vec<Arc<Group>>> {
-    let mut ids = hold.named.clone();
+    let mut ids = OrdSet::from_iter(hold.named.iter().cloned());
     if hold.is_open() {
         let listed = groups::list(admin).await?.items;
         ids.extend(listed.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group));

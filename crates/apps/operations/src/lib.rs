@@ -80,13 +80,13 @@ pub mod undo;
 pub mod units;
 pub mod voters;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Error, ErrorCode, Header, NodeId, Result, Timestamp, TopicPartition};
+use ottla_collections::OrdMap;
 pub use ottla_text::{self as text, shell};
 
 /// How long a report waits for optional details, so that one failed broker does not stall the report.
@@ -166,8 +166,8 @@ fn total(parts: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
 }
 
 /// Returns the partition indexes of each topic.
-pub fn by_topic(partitions: impl IntoIterator<Item = TopicPartition>) -> BTreeMap<Arc<str>, Vec<i32>> {
-    let mut topics = BTreeMap::<_, Vec<_>>::new();
+pub fn by_topic(partitions: impl IntoIterator<Item = TopicPartition>) -> OrdMap<Arc<str>, Vec<i32>> {
+    let mut topics = OrdMap::<_, Vec<_>>::new();
     for name in partitions {
         topics.entry(name.topic).or_default().push(name.partition.get());
     }

@@ -1,8 +1,7 @@
 //! Reads the positions that users type, and finds them in partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::{Admin, IsolationLevel, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 
 use crate::failure::{Error, Failure, Rejection};
 use crate::offsets::{Located, LogBounds, Position, bounds};
@@ -127,7 +126,7 @@ pub async fn locate_each(
     partitions: &[TopicPartition],
     position: Position,
     isolation: IsolationLevel,
-) -> Result<BTreeMap<TopicPartition, Located>, Error> {
+) -> Result<OrdMap<TopicPartition, Located>, Error> {
     if let Position::Offset(offset) = position {
         Box::pin(check_offset(admin, partitions, offset, Reach::Log)).await?;
     }
@@ -142,17 +141,17 @@ pub async fn locate_all(
     admin: &Admin,
     partitions: &[TopicPartition],
     position: Position,
-) -> Result<BTreeMap<TopicPartition, Located>, Error> {
-    let wanted = BTreeSet::from_iter(partitions);
+) -> Result<OrdMap<TopicPartition, Located>, Error> {
+    let wanted = OrdSet::from_iter(partitions);
     let located = locate_each(admin, partitions, position, IsolationLevel::ReadCommitted);
     unless_offline(admin, |it| wanted.contains(it), located).await?
 }
 
 /// Fails unless every partition has its position, because none may be skipped silently.
 pub(crate) fn require_all(
-    results: BTreeMap<TopicPartition, Result<Located, ReadError>>,
-) -> Result<BTreeMap<TopicPartition, Located>, Error> {
-    let mut all = BTreeMap::new();
+    results: OrdMap<TopicPartition, Result<Located, ReadError>>,
+) -> Result<OrdMap<TopicPartition, Located>, Error> {
+    let mut all = OrdMap::new();
     for (partition, result) in results {
         match result {
             Ok(located) => _ = all.insert(partition, located),

@@ -3,13 +3,13 @@
 //! A report starts with a probe, and then leaves out the brokers that have not responded. It gives a slow broker a
 //! deadline. The others keep their usual timeouts, so that a large cluster still gets a complete report.
 
-use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client::admin::{Metadata, Probe};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
+use ottla_collections::OrdSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::{self, Failure, Rejection};
@@ -182,11 +182,11 @@ fn describe_missing_controller(admin: &Admin) -> String {
     format!("{NO_CONTROLLER}{brokers}")
 }
 
-fn describe_brokers(ids: &BTreeSet<NodeId>, state: &str) -> Option<String> {
+fn describe_brokers(ids: &OrdSet<NodeId>, state: &str) -> Option<String> {
     Some(format!("{} {} {state}", name_brokers(ids)?, if ids.len() == 1 { "is" } else { "are" }))
 }
 
-fn name_brokers(ids: &BTreeSet<NodeId>) -> Option<String> {
+fn name_brokers(ids: &OrdSet<NodeId>) -> Option<String> {
     match &Vec::from_iter(ids.iter().map(ToString::to_string))[..] {
         [] => None,
         [id] => Some(format!("broker {id}")),

@@ -1,12 +1,13 @@
 //! Plans to move a group's committed offsets, or a topic's log start offsets, to a position.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ottla_client::admin::{GroupDescription, GroupType, Metadata, Results};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use serde::Serialize;
 
 use crate::cleanup_policy::not_trimmable;
@@ -77,11 +78,11 @@ pub fn default_partitions(metadata: &Metadata, offsets: &Offsets) -> Vec<TopicPa
 ///
 /// # Errors
 /// Fails if the group is unknown, or its offsets cannot be read.
-pub async fn offsets_to_copy(admin: &Admin, source: &str) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+pub async fn offsets_to_copy(admin: &Admin, source: &str) -> Result<OrdMap<TopicPartition, Offset>, Error> {
     let group = groups::describe(admin, source).await?;
     let offsets = groups::offsets(admin, source, group.group_type).await?;
 
-    let mut copied = BTreeMap::new();
+    let mut copied = OrdMap::new();
     for partition in default_partitions(&admin.metadata().await?, &offsets) {
         if let Some(offset) = offsets.get(&partition) {
             copied.insert(partition, offset);
@@ -105,7 +106,7 @@ pub(crate) async fn commit_each(
     let mut outcomes = Vec::new();
     for plans in plans.chunks(GROUPS_PER_CALL) {
         let mut commits = BTreeMap::new();
-        let mut committed = BTreeMap::new();
+        let mut committed = OrdMap::new();
         for &(group, plan) in plans {
             let changes = BTreeMap::from_iter(plan.iter().filter_map(Seek::change));
             if plan.iter().any(|it| it.is_share) {
@@ -205,7 +206,7 @@ impl Trim {
 }
 
 /// Deletes the records of a plan, and returns the outcome for each partition that has any to delete.
-pub(crate) async fn trim(admin: &Admin, plan: &[Trim]) -> BTreeMap<TopicPartition, Result<(), Error>> {
+pub(crate) async fn trim(admin: &Admin, plan: &[Trim]) -> OrdMap<TopicPartition, Result<(), Error>> {
     let trims = plan.iter().filter(|it| it.deleted_records > 0);
     let offsets = Vec::from_iter(trims.map(|it| (it.topic_partition(), Offset::new(it.new_log_start_offset))));
 
@@ -245,7 +246,7 @@ pub enum Destination {
     /// The same position in each partition. A shift counts committed records, from each group's own offset.
     Position(Position),
     /// An offset for each of the selected partitions.
-    Offsets(BTreeMap<TopicPartition, Offset>),
+    Offsets(OrdMap<TopicPartition, Offset>),
 }
 
 /// Returns a plan for each selection. The logs are looked up once, so groups that share a partition get the same
@@ -258,7 +259,7 @@ pub(crate) async fn plan_seeks(
     selections: &[Selection],
     destination: &Destination,
 ) -> Result<Vec<Vec<Seek>>, Error> {
-    let partitions: BTreeSet<_> = selections.iter().flat_map(|it| &it.partitions).cloned().collect();
+    let partitions: OrdSet<_> = selections.iter().flat_map(|it| &it.partitions).cloned().collect();
     let partitions = Vec::from_iter(partitions);
     let shared_position = match destination {
         Destination::Position(Position::Shift(_)) | Destination::Offsets(_) => Position::Latest,
@@ -274,7 +275,7 @@ pub(crate) async fn plan_seeks(
 
     let mut plans = Vec::new();
     for selection in selections {
-        let mut targets = BTreeMap::new();
+        let mut targets = OrdMap::new();
         for partition in &selection.partitions {
             targets.insert(partition.clone(), shared[partition]);
         }
@@ -290,10 +291,10 @@ pub(crate) async fn plan_seeks(
 async fn shift_from_committed(
     admin: &Admin,
     selection: &Selection,
-    logs: BTreeMap<TopicPartition, Located>,
+    logs: OrdMap<TopicPartition, Located>,
     count: i64,
-) -> Result<BTreeMap<TopicPartition, Located>, Error> {
-    let mut origins = BTreeMap::new();
+) -> Result<OrdMap<TopicPartition, Located>, Error> {
+    let mut origins = OrdMap::new();
     for (partition, log) in logs {
         let Some(committed) = selection.offsets.get(&partition) else {
             let rejection = Rejection::new(Failure::Conflict, "cannot seek by a number of records")
@@ -305,7 +306,7 @@ async fn shift_from_committed(
     require_all(records::shift(admin, origins, count, IsolationLevel::ReadCommitted).await)
 }
 
-fn plan_seek(targets: &BTreeMap<TopicPartition, Located>, group_type: GroupType, offsets: &Offsets) -> Vec<Seek> {
+fn plan_seek(targets: &OrdMap<TopicPartition, Located>, group_type: GroupType, offsets: &Offsets) -> Vec<Seek> {
     let seek = |(partition, target): (&TopicPartition, &Located)| {
         let committed = offsets.get(partition);
         let new = target.clamp(target.offset);
@@ -340,7 +341,7 @@ fn plan_seek(targets: &BTreeMap<TopicPartition, Located>, group_type: GroupType,
 ///
 /// # Errors
 /// Fails if a position is beyond the end of its partition.
-pub fn plan_trim(targets: &BTreeMap<TopicPartition, Located>) -> Result<Vec<Trim>, BeyondEnd> {
+pub fn plan_trim(targets: &OrdMap<TopicPartition, Located>) -> Result<Vec<Trim>, BeyondEnd> {
     let trim = |(partition, target): (&TopicPartition, &Located)| {
         let start = target.bounds.log_start_offset;
         let end = target.bounds.high_watermark;
@@ -368,7 +369,7 @@ mod tests {
     use super::*;
 
     /// An offset in a partition with the offsets from 10 to 100.
-    fn target(offset: i64, counted_records: Option<u64>) -> BTreeMap<TopicPartition, Located> {
+    fn target(offset: i64, counted_records: Option<u64>) -> OrdMap<TopicPartition, Located> {
         [(TopicPartition::new("t", 0), Located { counted_records, ..Located::new(10, 100, offset) })].into()
     }
 

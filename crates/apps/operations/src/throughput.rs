@@ -1,13 +1,13 @@
 //! The rates of writes and reads. Ottla's brokers report a [`history`]. The Kafka protocol reports no rates, so on
 //! other clusters successive [`Reading`]s measure the writes from the growth of the logs.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::future::{join, join_all};
 use ottla_client::admin::OffsetSpec;
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_extension::report::TrafficRequest;
 pub use ottla_extension::traffic::ThroughputSample;
 
@@ -27,7 +27,7 @@ pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>>
     let reports = join_all(admin.describe_cluster().await?.brokers.into_iter().map(|broker| read(broker.id)));
     let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
 
-    let mut histories = BTreeMap::new();
+    let mut histories = OrdMap::new();
     let mut missing = Vec::from_iter(fenced.iter().flatten().map(|it| it.id));
     for (broker, report) in reports {
         match report.map_err(|error| error.code()) {
@@ -43,9 +43,9 @@ pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>>
 }
 
 /// Adds the samples of the same time, up to the last time for which every broker has one.
-fn add_up(histories: &BTreeMap<NodeId, Vec<ThroughputSample>>) -> Listing<ThroughputSample> {
+fn add_up(histories: &OrdMap<NodeId, Vec<ThroughputSample>>) -> Listing<ThroughputSample> {
     let end_ms = histories.values().filter_map(|it| Some(it.last()?.time_ms)).min().unwrap_or(0);
-    let mut totals = BTreeMap::new();
+    let mut totals = OrdMap::new();
     for sample in histories.values().flatten().filter(|it| it.time_ms <= end_ms) {
         totals.entry(sample.time_ms).and_modify(|total| add_rates(total, sample)).or_insert(*sample);
     }
@@ -76,7 +76,7 @@ pub struct Reading {
 #[derive(Debug)]
 struct Counters {
     at: Instant,
-    values: BTreeMap<TopicPartition, u64>,
+    values: OrdMap<TopicPartition, u64>,
 }
 
 impl Reading {
@@ -111,7 +111,7 @@ impl Reading {
 
     /// Returns the records per second of each topic that has grown. Transaction markers count as records.
     #[must_use]
-    pub fn record_rates(&self, earlier: &Self) -> BTreeMap<Arc<str>, f64> {
+    pub fn record_rates(&self, earlier: &Self) -> OrdMap<Arc<str>, f64> {
         self.offsets.rates(&earlier.offsets)
     }
 
@@ -126,8 +126,8 @@ impl Reading {
 impl Counters {
     /// Returns each topic's growth per second, counting only partitions that appear in both readings. Otherwise, the
     /// whole log of a partition that comes back online would count as growth.
-    fn rates(&self, earlier: &Self) -> BTreeMap<Arc<str>, f64> {
-        let mut rates = BTreeMap::new();
+    fn rates(&self, earlier: &Self) -> OrdMap<Arc<str>, f64> {
+        let mut rates = OrdMap::new();
         let seconds = (self.at - earlier.at).as_secs_f64();
         for (partition, value) in &self.values {
             if let Some(growth @ 1..) = earlier.values.get(partition).and_then(|before| value.checked_sub(*before)) {

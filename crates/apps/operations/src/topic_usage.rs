@@ -1,16 +1,15 @@
 //! How large topics are, and when they were last written.
 
-use std::collections::BTreeMap;
-
 use futures_util::future::join;
 use ottla_client::admin::{OffsetSpec, TopicDescription};
 use ottla_client::{Admin, Error, ErrorCode, Result, TopicPartition};
+use ottla_collections::OrdMap;
 
 use crate::activity::{self, ClientQuery};
 use crate::{DETAIL_TIMEOUT, MAX_CLOCK_SKEW_MS, now_ms, offsets};
 
 /// The largest timestamp of each partition, in milliseconds since the Unix epoch. `None` if it has no records.
-pub(crate) type NewestTimes = BTreeMap<TopicPartition, Result<Option<i64>>>;
+pub(crate) type NewestTimes = OrdMap<TopicPartition, Result<Option<i64>>>;
 
 /// When a topic was last written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +38,7 @@ impl LastWrite {
 pub struct LastWrites {
     newest: NewestTimes,
     /// When a broker last accepted a batch for each topic. Only Ottla's brokers know that, since their start.
-    observed_ms: BTreeMap<String, i64>,
+    observed_ms: OrdMap<String, i64>,
 }
 
 impl LastWrites {
@@ -118,14 +117,14 @@ pub(crate) async fn times_of(admin: &Admin, topics: &[TopicDescription], spec: O
 }
 
 /// Returns when the brokers last accepted a batch for each topic. The timestamps stand in where they cannot tell.
-async fn observed_writes(admin: &Admin, topics: &[TopicDescription]) -> BTreeMap<String, i64> {
+async fn observed_writes(admin: &Admin, topics: &[TopicDescription]) -> OrdMap<String, i64> {
     let mut query = ClientQuery::default();
     if let [topic] = topics {
         query.topic = Some(topic.name.to_string());
     }
-    let Ok(listing) = activity::clients(admin, &query, "").await else { return BTreeMap::new() };
+    let Ok(listing) = activity::clients(admin, &query, "").await else { return OrdMap::new() };
 
-    let mut observed_ms = BTreeMap::<String, i64>::new();
+    let mut observed_ms = OrdMap::<String, i64>::new();
     for written in listing.items.iter().flat_map(|client| &client.produces) {
         if written.batches > 0 {
             let last_ms = observed_ms.entry(written.topic.clone()).or_default();

@@ -1,6 +1,6 @@
 //! Summaries and details of topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::{join, join4};
@@ -9,6 +9,7 @@ use ottla_client::admin::{
     Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::replication::Replication;
 use ottla_config::topic;
 use ottla_health::{Availability, Outage, Problem, Subject, rules};
@@ -79,7 +80,7 @@ pub enum PartitionState {
 #[derive(Debug, Clone, Default)]
 pub struct Conditions {
     reassignments: BTreeMap<TopicPartition, Reassignment>,
-    problems: BTreeMap<TopicPartition, Vec<Problem>>,
+    problems: OrdMap<TopicPartition, Vec<Problem>>,
     outage: Outage,
     /// Why the conditions may be incomplete.
     pub warnings: Vec<String>,
@@ -96,7 +97,7 @@ pub struct TopicDetails {
     /// The total of the partitions' `size_bytes`.
     pub size_bytes: Option<u64>,
     /// The configs that are set for the topic itself, if they could be read.
-    pub configs: Option<BTreeMap<String, Option<String>>>,
+    pub configs: Option<OrdMap<String, Option<String>>>,
     /// The partitions, sorted by index.
     pub partitions: Vec<PartitionDetails>,
     /// Why details are unknown.
@@ -163,7 +164,7 @@ impl Conditions {
     pub async fn read(admin: &Admin, forwarder: Option<&Admin>, metadata: &Metadata) -> Self {
         let Metadata { brokers, topics, .. } = metadata;
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
-        let hosts = BTreeSet::from_iter(partitions().flat_map(|it| &it.replicas));
+        let hosts = OrdSet::from_iter(partitions().flat_map(|it| &it.replicas));
         let live_hosts = Vec::from_iter(brokers.iter().map(|it| it.id).filter(|id| hosts.contains(id)));
         let mut reports = problems::read(admin, metadata, &live_hosts).await;
         let outage = problems::read_outage(&mut reports, forwarder).await;
@@ -188,7 +189,7 @@ impl Conditions {
             BTreeMap::new()
         });
 
-        let mut problems = BTreeMap::<_, Vec<_>>::new();
+        let mut problems = OrdMap::<_, Vec<_>>::new();
         for problem in rules::of_reports(&reports) {
             if let Some(partition) = problem.subjects.iter().find_map(Subject::topic_partition) {
                 problems.entry(partition).or_default().push(problem);
@@ -284,7 +285,7 @@ pub async fn describe_each(
     let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);
     let (local_starts, last_uploaded) = join(list(OffsetSpec::EarliestLocal), list(OffsetSpec::LatestTiered)).await;
     let is_any_tiered = metadata.topics.iter().any(|topic| has_tiering(&topic.name));
-    let tiered_sizes = if is_any_tiered { diagnostics::tiered_sizes(&admin).await } else { BTreeMap::new() };
+    let tiered_sizes = if is_any_tiered { diagnostics::tiered_sizes(&admin).await } else { OrdMap::new() };
 
     let errors = [
         ("remote offsets", last_uploaded.values().find_map(|it| it.as_ref().err())),
@@ -359,13 +360,13 @@ pub async fn sizes(admin: &Admin) -> Listing<(TopicPartition, u64)> {
 
 /// Adds up the [`sizes`] of a topic's partitions. Returns `None` if one is unknown.
 #[must_use]
-pub fn total_size(topic: &TopicDescription, sizes: &BTreeMap<TopicPartition, u64>) -> Option<u64> {
+pub fn total_size(topic: &TopicDescription, sizes: &OrdMap<TopicPartition, u64>) -> Option<u64> {
     crate::total(topic.topic_partitions().map(|partition| sizes.get(&partition).copied()))
 }
 
 /// Returns the size of each partition's largest replica, among the brokers that responded.
-pub(crate) fn partition_sizes(log_dirs: &Result<Results<NodeId, Vec<LogDir>>>) -> BTreeMap<TopicPartition, u64> {
-    let mut sizes = BTreeMap::new();
+pub(crate) fn partition_sizes(log_dirs: &Result<Results<NodeId, Vec<LogDir>>>) -> OrdMap<TopicPartition, u64> {
+    let mut sizes = OrdMap::new();
     let dirs = log_dirs.iter().flat_map(BTreeMap::values).flatten().flatten();
     for (partition, size_bytes) in dirs.flat_map(|dir| &dir.replica_bytes) {
         let largest = sizes.entry(partition.clone()).or_insert(0);
@@ -378,10 +379,10 @@ pub(crate) fn partition_sizes(log_dirs: &Result<Results<NodeId, Vec<LogDir>>>) -
 pub(crate) async fn min_insync_replicas<'a>(
     admin: &Admin,
     topics: impl Iterator<Item = &'a str>,
-) -> BTreeMap<String, Result<usize>> {
+) -> OrdMap<String, Result<usize>> {
     let names = [topic::MIN_INSYNC_REPLICAS.name.to_owned()];
-    let topics = BTreeSet::from_iter(topics).into_iter().map(|it| ConfigResource::Topic(it.to_owned()));
-    let mut values = BTreeMap::new();
+    let topics = OrdSet::from_iter(topics).into_iter().map(|it| ConfigResource::Topic(it.to_owned()));
+    let mut values = OrdMap::new();
     for (resource, entries) in admin.describe_named_configs(Vec::from_iter(topics), &names).await {
         let ConfigResource::Topic(topic) = resource else { continue };
         match entries {

@@ -1,11 +1,11 @@
 //! Transactions, as their coordinators and as partition leaders see them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::try_join;
 use ottla_client::admin::{ProducerState, TransactionDescription, TransactionListing};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_lag::OPEN_TRANSACTION_STATES;
 pub use ottla_lag::TransactionStatus;
 use serde::{Serialize, Serializer};
@@ -34,7 +34,7 @@ pub struct Transaction {
     #[serde(skip)]
     pub started_at: Option<ottla_client::Timestamp>,
     /// The partitions that still need a marker, by topic.
-    pub partitions: BTreeMap<Arc<str>, Vec<i32>>,
+    pub partitions: OrdMap<Arc<str>, Vec<i32>>,
 }
 
 /// A transaction that is open in a partition, where it holds back the last stable offset.
@@ -122,14 +122,14 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
     }
 
     let listed = listings(admin).await?;
-    let producers: BTreeSet<_> = open.iter().map(|(_, state)| state.producer.id).collect();
+    let producers: OrdSet<_> = open.iter().map(|(_, state)| state.producer.id).collect();
     let candidates = listed.items.into_iter().filter(|(_, it)| producers.contains(&it.producer_id));
     let ids: Vec<_> = candidates.map(|(_, it)| it.transactional_id).collect();
     let described = admin.describe_transactions(ids).await;
     let is_complete = listed.warnings.is_empty() && described.values().all(Result::is_ok);
     warnings.extend(listed.warnings);
 
-    let mut owners = BTreeMap::new();
+    let mut owners = OrdMap::new();
     for (id, description) in described
         .iter()
         .filter_map(|(id, result)| Some((id, result.as_ref().ok().filter(|description| is_open(&description.state))?)))
@@ -171,7 +171,7 @@ async fn listings(admin: &Admin) -> Result<Listing<(NodeId, TransactionListing)>
 /// Returns the producers with an open transaction, sorted by partition and then by the transaction's first offset.
 async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listing<(TopicPartition, ProducerState)> {
     let mut items = Vec::new();
-    let mut failures = BTreeMap::<_, Vec<_>>::new();
+    let mut failures = OrdMap::<_, Vec<_>>::new();
     for (partition, producers) in admin.describe_producers(partitions).await {
         match producers {
             Ok(mut producers) => {

@@ -1,9 +1,9 @@
 //! Whether and how the deletion of a topic can be undone (ADR 0037).
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_client::{Admin, ErrorCode, Result};
+use ottla_collections::OrdMap;
 use ottla_extension::hidden::is_restore_of;
 use ottla_protocol::ids::TopicId;
 
@@ -63,7 +63,7 @@ pub async fn without_restored(admin: &Admin, mut deleted: Vec<DeletedTopic>) -> 
     }
 
     let metadata = admin.metadata().await?;
-    let current = BTreeMap::from_iter(metadata.topics.iter().filter_map(|topic| Some((&*topic.name, topic.id?))));
+    let current = OrdMap::from_iter(metadata.topics.iter().filter_map(|topic| Some((&*topic.name, topic.id?))));
     deleted.retain(|topic| match (current.get(&*topic.name), TopicId::parse(&topic.id)) {
         (Some(current), Some(deleted)) => !is_restore_of(*current, deleted),
         _ => true,

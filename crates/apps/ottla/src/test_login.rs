@@ -4,9 +4,8 @@
 //! contents that it has yet to create. So a secured node gets one more listener, on loopback, for one super user whose
 //! password never leaves the process. The nodes use it too.
 
-use std::collections::BTreeMap;
-
 use ottla_access::SecurityProtocol;
+use ottla_collections::OrdMap;
 use ottla_server::config::{Listener, NodeConfig, Origin, Sources, advertised, controller_listener, resolve};
 
 const FLAG: Origin = Origin::Flag("--test");
@@ -80,7 +79,7 @@ fn put_listeners(sources: &mut Sources, listeners: &[Listener]) {
 
     // The map may name listeners that this node lacks, but that other properties refer to.
     let configured = sources.get(PROTOCOL_MAP).map(|it| it.value.to_uppercase()).unwrap_or_default();
-    let mut protocols = BTreeMap::from_iter(configured.split(',').filter_map(|it| it.trim().split_once(':')));
+    let mut protocols = OrdMap::from_iter(configured.split(',').filter_map(|it| it.trim().split_once(':')));
     protocols.extend(listeners.iter().map(|it| (&*it.name, it.protocol.name())));
 
     let protocols = Vec::from_iter(protocols.into_iter().map(|(name, protocol)| format!("{name}:{protocol}")));

@@ -1,6 +1,5 @@
 //! `--test`: a temporary node or cluster for an application's tests.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -10,6 +9,7 @@ use std::time::Duration;
 
 use ottla_access::SecurityProtocol;
 use ottla_cli::OwnCluster;
+use ottla_collections::OrdMap;
 use ottla_operations::contents::Contents;
 use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
 use ottla_server::faults::{EXEMPT_CLIENT_ID, Effect, Faults, Rule};
@@ -167,8 +167,8 @@ pub(crate) fn describe(nodes: &[&Addresses], admin: Option<&AdminAccess>, fault_
         "registry_url": urls::registry(nodes),
         "http_url": nodes.iter().find_map(|it| urls::http(it)),
         "fault_url": format!("http://{}", local_address(fault_api)),
-        "client_properties": BTreeMap::from_iter(admin.iter().flat_map(|it| it.properties.clone())),
-        "librdkafka_properties": BTreeMap::from_iter(admin.iter().flat_map(|it| it.librdkafka_properties.clone())),
+        "client_properties": OrdMap::from_iter(admin.iter().flat_map(|it| it.properties.clone())),
+        "librdkafka_properties": OrdMap::from_iter(admin.iter().flat_map(|it| it.librdkafka_properties.clone())),
         "cluster_id": nodes.first().map(|it| &it.cluster_id),
         "nodes": Vec::from_iter(nodes.iter().map(node)),
         "pid": std::process::id(),

@@ -2,12 +2,12 @@
 //!
 //! The client's id decides which hidden topics it sees. Every call here can be repeated.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, join_all};
 use ottla_client_core::requests::flatten;
 use ottla_client_core::{CoordinatorType, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_config::topic::restore::RESTORE_ID;
 use ottla_extension::hidden::{Chunk, append_request, commit_request};
 use ottla_extension::mirror::MirrorReport;
@@ -54,7 +54,7 @@ impl Writer {
     /// Appends a chunk to each partition, and waits until it is committed. Returns the response's base offset.
     pub fn append<'a>(
         &'a self,
-        chunks: &'a BTreeMap<TopicPartition, Chunk>,
+        chunks: &'a OrdMap<TopicPartition, Chunk>,
         report: Option<&'a MirrorReport>,
     ) -> BoxFuture<'a, Results<TopicPartition, Offset>> {
         Box::pin(async move {
@@ -88,14 +88,14 @@ impl Writer {
     }
 
     /// Deletes the records before an offset in each partition.
-    pub async fn trim(&self, starts: BTreeMap<TopicPartition, Offset>) -> Results<TopicPartition, Offset> {
+    pub async fn trim(&self, starts: OrdMap<TopicPartition, Offset>) -> Results<TopicPartition, Offset> {
         self.admin.delete_records(starts).await
     }
 
     /// Sets the positions of groups. A share group must have no members.
     pub fn commit<'a>(
         &'a self,
-        groups: &'a BTreeMap<&'a str, (GroupKind, &'a Commits)>,
+        groups: &'a OrdMap<&'a str, (GroupKind, &'a Commits)>,
     ) -> BoxFuture<'a, Results<String, ()>> {
         Box::pin(async move {
             let mut committing = Vec::new();

@@ -195,8 +195,8 @@ pub fn all<K: Ord, V, E>(results: BTreeMap<K, Result<V, E>>) -> Result<BTreeMap<
 ///
 /// # Panics
 /// If the call had no item.
-pub fn only<K, V, E>(results: BTreeMap<K, Result<V, E>>) -> Result<V, E> {
-    results.into_values().next().expect("a call has a result for each item")
+pub fn only<K, V, E>(results: impl IntoIterator<Item = (K, Result<V, E>)>) -> Result<V, E> {
+    results.into_iter().next().expect("a call has a result for each item").1
 }
 
 /// Returns whether a later attempt may succeed. The errors in `FINAL` are retriable according to the protocol, but are

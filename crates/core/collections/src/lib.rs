@@ -12,6 +12,7 @@ extern crate alloc;
 mod chunks;
 pub mod entry;
 pub mod iter;
+mod json;
 mod map;
 mod set;
 #[cfg(test)]

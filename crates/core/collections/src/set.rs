@@ -136,6 +136,11 @@ impl<T: Ord> OrdSet<T> {
         smaller.iter().filter(|element| larger.contains(element))
     }
 
+    /// Iterates over the elements that either set contains.
+    pub fn union<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a T> {
+        self.iter().chain(other).collect::<OrdSet<_>>().into_iter()
+    }
+
     /// Returns whether `other` contains every element.
     pub fn is_subset(&self, other: &Self) -> bool {
         self.difference(other).next().is_none()

@@ -1,12 +1,14 @@
 //! Compares the collections with those of the standard library.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
 use core::ops::Bound;
 
-use proptest::collection::{self, btree_set};
+use proptest::collection::{self, btree_map, btree_set};
 use proptest::prelude::*;
+use schemars::schema_for;
 
 use crate::chunks::Chunks;
 use crate::{OrdMap, OrdSet};
@@ -128,12 +130,21 @@ proptest! {
     }
 
     #[test]
+    fn json_is_that_of_the_standard_library(model in btree_map("[a-c]", btree_set(0..8u8, 0..4), 0..4)) {
+        type Ours = OrdMap<String, OrdSet<u8>>;
+        let json = serde_json::to_string(&model).unwrap();
+        assert_eq!(serde_json::to_string(&serde_json::from_str::<Ours>(&json).unwrap()).unwrap(), json);
+        assert_eq!(schema_for!(Ours), schema_for!(BTreeMap<String, BTreeSet<u8>>));
+    }
+
+    #[test]
     fn set_behaves_like_btree_set(left in btree_set(0..8u8, 0..6), right in btree_set(0..8u8, 0..6)) {
         let copy = |set: &BTreeSet<u8>| set.iter().copied().collect::<OrdSet<u8>>();
         let mut ours = copy(&left);
         let mut other = copy(&right);
         assert!(ours.difference(&other).eq(left.difference(&right)));
         assert!(ours.intersection(&other).eq(left.intersection(&right)));
+        assert!(ours.union(&other).eq(left.union(&right)));
         assert_eq!(ours.is_subset(&other), left.is_subset(&right));
         assert_eq!(ours.is_disjoint(&other), left.is_disjoint(&right));
         assert_eq!((ours == other, ours.cmp(&other)), (left == right, left.cmp(&right)));

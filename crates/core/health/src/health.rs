@@ -1,8 +1,8 @@
 //! The list of problems, grouped by cause, and the status that follows from it.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_text::plural;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -98,14 +98,14 @@ pub fn attribute_to_hold(problems: &mut [Problem]) {
 #[must_use]
 pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
     // A leader's report and the group's lag can show the same problem.
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     problems.retain(|problem| problem.area != Area::Groups || seen.insert(identity(problem)));
 
     // The kinds are listed from causes to effects, so one pass in that order suffices, and there can be no cycle.
     problems.sort_by_key(|problem| problem.kind);
 
     let mut roots = Vec::<Problem>::new();
-    let mut root_by_component = BTreeMap::new();
+    let mut root_by_component = OrdMap::new();
     for mut problem in problems {
         let cause = find_root(&problem.awaited, &root_by_component)
             .or_else(|| find_root(&problem.explained_by, &root_by_component));
@@ -130,7 +130,7 @@ fn identity(problem: &Problem) -> (Kind, Vec<Subject>) {
 }
 
 /// Returns the index of the first root cause, if all of `components` are disrupted.
-fn find_root(components: &[Component], root_by_component: &BTreeMap<Component, usize>) -> Option<usize> {
+fn find_root(components: &[Component], root_by_component: &OrdMap<Component, usize>) -> Option<usize> {
     let mut roots = Vec::new();
     for component in components {
         let mut enclosing = std::iter::successors(Some(component.clone()), Component::parent);
@@ -148,7 +148,7 @@ fn add_effect(root: &mut Problem, effect: Problem) {
 
 fn count_applications(roots: &[Problem]) -> usize {
     let of_applications = roots.iter().filter(|problem| !problem.area.is_cluster());
-    BTreeSet::from_iter(of_applications.filter_map(|problem| problem.subjects.first())).len()
+    OrdSet::from_iter(of_applications.filter_map(|problem| problem.subjects.first())).len()
 }
 
 fn summarize(status: Status, count: usize) -> String {

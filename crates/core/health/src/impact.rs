@@ -1,8 +1,7 @@
 //! What applications cannot do because of the cluster's problems.
 
-use std::collections::BTreeSet;
-
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdSet;
 use ottla_protocol::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::subject::name_partitions;
@@ -33,8 +32,8 @@ pub(crate) enum Impact {
 pub(crate) fn describe<'a>(impacts: impl Iterator<Item = &'a Impact>) -> Vec<String> {
     let mut has_access = true;
     let mut has_admin_changes = true;
-    let mut unusable = BTreeSet::new();
-    let mut unwritable = BTreeSet::new();
+    let mut unusable = OrdSet::new();
+    let mut unwritable = OrdSet::new();
     for impact in impacts {
         match impact {
             Impact::Access => has_access = false,
@@ -63,7 +62,7 @@ pub(crate) fn describe<'a>(impacts: impl Iterator<Item = &'a Impact>) -> Vec<Str
     sentences
 }
 
-fn describe_records(unusable: &BTreeSet<&TopicPartition>, unwritable: &BTreeSet<&TopicPartition>) -> Option<String> {
+fn describe_records(unusable: &OrdSet<&TopicPartition>, unwritable: &OrdSet<&TopicPartition>) -> Option<String> {
     Some(match (name_for_applications(unusable), name_for_applications(unwritable)) {
         (Some(unusable), Some(unwritable)) => {
             format!("Applications cannot read or write {unusable}, and cannot write to {unwritable}.")
@@ -75,7 +74,7 @@ fn describe_records(unusable: &BTreeSet<&TopicPartition>, unwritable: &BTreeSet<
 }
 
 /// Names the partitions that applications use directly. Returns `None` if there are none.
-fn name_for_applications(partitions: &BTreeSet<&TopicPartition>) -> Option<String> {
+fn name_for_applications(partitions: &OrdSet<&TopicPartition>) -> Option<String> {
     let mut named = Vec::from_iter(partitions.iter().copied().cloned());
     named.retain(|partition| COORDINATOR_TOPICS.iter().all(|(topic, _)| *partition.topic != **topic));
     if named.is_empty() {

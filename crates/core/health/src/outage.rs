@@ -3,8 +3,7 @@
 //! Only a controller changes a leader or an ISR. Without one, the brokers keep reporting the last ones that it chose,
 //! even if those brokers have died since.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_extension::problem::NodeProblem;
 use ottla_protocol::ids::NodeId;
 
@@ -13,7 +12,7 @@ use crate::snapshot::{Liveness, Quorum, Snapshot};
 /// The failures that the metadata does not reflect. Every display of a partition's state consults it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Outage {
-    unresponsive_brokers: BTreeSet<NodeId>,
+    unresponsive_brokers: OrdSet<NodeId>,
     lacks_controller: bool,
 }
 

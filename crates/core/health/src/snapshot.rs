@@ -1,8 +1,7 @@
 //! The facts about a cluster. A client collects them with requests, and a node reads what it knows from its own state.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_config::replication::Replication;
 use ottla_extension::problem::NodeProblem;
 use ottla_extension::status::{BrokerCondition, BrokerStatus};
@@ -13,9 +12,9 @@ use ottla_protocol::ids::NodeId;
 #[derive(Debug, Clone, Default)]
 pub struct Snapshot {
     /// The brokers that are registered or have replicas.
-    pub brokers: BTreeMap<NodeId, Broker>,
+    pub brokers: OrdMap<NodeId, Broker>,
     /// Their statuses, if the active controller runs Ottla and has responded.
-    pub statuses: BTreeMap<NodeId, BrokerStatus>,
+    pub statuses: OrdMap<NodeId, BrokerStatus>,
     /// The metadata quorum.
     pub quorum: Quorum,
     /// The controllers that ask to become its voters (KIP-1186).

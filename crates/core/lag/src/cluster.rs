@@ -1,11 +1,12 @@
 //! What a driver knows about the cluster without sending a request.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupType, MemberDescription, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::activity::Fetching;
 use ottla_protocol::ids::NodeId;
 
@@ -34,7 +35,7 @@ pub trait Cluster {
 
 /// The topics that one collection has looked up, so that all groups see the same leaders.
 #[derive(Debug, Default)]
-pub(crate) struct Topics(BTreeMap<Arc<str>, Option<Topic>>);
+pub(crate) struct Topics(OrdMap<Arc<str>, Option<Topic>>);
 
 impl Topics {
     /// Combines a group's description and offsets, and drops their references to partitions that do not exist.
@@ -68,8 +69,8 @@ impl Topics {
     /// Returns all partitions of the topics that the group [mentions](Group::topics), with unknown lag. A consumer
     /// commits only where it has read something, so the others may hold unread records too.
     pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
-        let mut owners = BTreeMap::new();
-        for name in BTreeSet::from_iter(group.topics()) {
+        let mut owners = OrdMap::new();
+        for name in OrdSet::from_iter(group.topics()) {
             let count = self.get(name, cluster).map_or(0, |topic| topic.leaders.len());
             let partitions = (0..).take(count).map(|index: i32| TopicPartition::new(Arc::clone(name), index));
             owners.extend(partitions.map(|partition| (partition, (None, 0))));

@@ -13,13 +13,13 @@
 //!
 //! The bounds are read after the committed offsets, or a commit could appear to be beyond the end of its log.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem::{replace, take};
 
 use ottla_client_core::Now;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 use crate::budget::{self, Rank};
@@ -266,7 +266,7 @@ impl Collection {
     /// Starts measuring groups on the given coordinators, leaving out the time lag. The collector forgets all other
     /// groups.
     pub fn named_groups(groups: impl IntoIterator<Item = (String, NodeId)>) -> Self {
-        let mut ids = BTreeMap::<_, Vec<_>>::new();
+        let mut ids = OrdMap::<_, Vec<_>>::new();
         groups.into_iter().for_each(|(id, coordinator)| ids.entry(coordinator).or_default().push(id));
         let queries = ids.into_iter().map(|(broker, ids)| (broker, GroupQuery::named(broker, &ids))).collect();
         Self::new(Step::Groups(queries), Measurement::default())

@@ -1,12 +1,12 @@
 //! A group and its lag.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::requests::{CommittedOffsets, ShareOffsets};
 use ottla_client_core::{GroupType, MemberDescription, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_extension::rebalance::Restarts;
 use ottla_protocol::ids::{NodeId, Offset};
 
@@ -44,9 +44,9 @@ pub struct Offsets {
     /// whose subscriptions are more recent.
     pub uncommitted_topics: Vec<Arc<str>>,
     /// The topics whose consumers keep restarting. `None` if the coordinator cannot report that, as with Apache Kafka.
-    pub restarts: Option<BTreeMap<Arc<str>, Restarts>>,
+    pub restarts: Option<OrdMap<Arc<str>, Restarts>>,
     /// The ms since the group was last active in each topic, if it is known not to be active there now.
-    pub idle_ms: BTreeMap<Arc<str>, u64>,
+    pub idle_ms: OrdMap<Arc<str>, u64>,
 }
 
 /// A group and its lag.
@@ -75,7 +75,7 @@ impl Group {
         let subscribed = self.members.iter().flat_map(|member| &member.subscription);
         let partitions = self.offsets.partitions().chain(assigned);
         let looked_up =
-            self.offsets.uncommitted_topics.iter().chain(self.offsets.restarts.iter().flat_map(BTreeMap::keys));
+            self.offsets.uncommitted_topics.iter().chain(self.offsets.restarts.iter().flat_map(OrdMap::keys));
         partitions.map(|partition| &partition.topic).chain(subscribed).chain(looked_up)
     }
 

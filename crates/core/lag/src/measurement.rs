@@ -1,11 +1,11 @@
 //! The result of a collection, and what a user may see of it.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_access::acl::ResourceType;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 
@@ -19,13 +19,13 @@ pub struct Measurement {
     /// be deleted or no longer monitored.
     pub groups: Vec<GroupLag>,
     /// Why a group that was named or listed could not be read.
-    pub errors: BTreeMap<String, ErrorCode>,
+    pub errors: OrdMap<String, ErrorCode>,
     /// Whether groups were left out because of the collector's memory limit. They count as unmonitored.
     pub is_over_budget: bool,
     /// `__consumer_offsets`, if it exists and its leaders were to list their groups.
     pub(crate) offsets_topic: Option<Topic>,
     /// The brokers that listed their groups, each with the number of groups that it does not monitor.
-    pub(crate) listed: BTreeMap<NodeId, u64>,
+    pub(crate) listed: OrdMap<NodeId, u64>,
     /// The limit on groups without members that each coordinator was given, in addition to its own.
     pub(crate) max_empty: Option<u32>,
 }
@@ -104,7 +104,7 @@ impl Measurement {
 pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &str) -> bool) {
     groups.retain(|lag| may_describe(ResourceType::Group, &lag.group.id));
 
-    let mut topics = BTreeMap::new();
+    let mut topics = OrdMap::new();
     let mut is_visible =
         |name: &Arc<str>| *topics.entry(name.clone()).or_insert_with(|| may_describe(ResourceType::Topic, name));
     for GroupLag { group, partitions, .. } in groups {

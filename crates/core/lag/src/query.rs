@@ -1,9 +1,9 @@
 //! Runs one query per broker, concurrently.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, VersionedRequest};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
@@ -33,18 +33,18 @@ pub(crate) trait Query {
 }
 
 /// The queries of one step.
-pub(crate) type Queries<Q> = BTreeMap<NodeId, Q>;
+pub(crate) type Queries<Q> = OrdMap<NodeId, Q>;
 
 /// The calls of one collection.
 #[derive(Debug, Default)]
 pub(crate) struct Calls {
-    in_flight: BTreeMap<NodeId, ApiKey>,
-    replies: BTreeMap<NodeId, Reply>,
+    in_flight: OrdMap<NodeId, ApiKey>,
+    replies: OrdMap<NodeId, Reply>,
     /// These brokers get no more requests, so an unresponsive broker delays the collection by at most one timeout.
-    failed: BTreeMap<NodeId, ErrorCode>,
+    failed: OrdMap<NodeId, ErrorCode>,
     /// These coordinators get no more DescribeShareGroupOffsets. That request waits for other brokers, so its failure
     /// says nothing about the coordinator's other groups and partitions.
-    failed_share_offsets: BTreeMap<NodeId, ErrorCode>,
+    failed_share_offsets: OrdMap<NodeId, ErrorCode>,
 }
 
 impl Calls {

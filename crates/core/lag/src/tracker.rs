@@ -1,9 +1,9 @@
 //! Computes the lag, the trend and the verdict of each partition from successive measurements.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_extension::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::TopicId;
 
@@ -17,7 +17,7 @@ use crate::verdict::{Membership, Observation, Verdict, diagnose, diagnose_share}
 /// The lag history of the measured groups.
 #[derive(Debug, Default)]
 pub(crate) struct Tracker {
-    groups: BTreeMap<Arc<str>, Tracked>,
+    groups: OrdMap<Arc<str>, Tracked>,
 }
 
 #[derive(Debug)]
@@ -25,7 +25,7 @@ struct Tracked {
     group: Arc<Group>,
     /// The number of measurements that detected a rebalance.
     rebalances: u32,
-    histories: BTreeMap<(TopicId, TopicPartition), PartitionHistory>,
+    histories: OrdMap<(TopicId, TopicPartition), PartitionHistory>,
 }
 
 impl Tracker {
@@ -54,7 +54,7 @@ impl Tracker {
                 (earlier.rebalances.wrapping_add(group.has_rebalanced_since(&earlier.group).into()), earlier.histories)
             });
 
-            let mut tracked = Tracked { group: Arc::clone(group), rebalances, histories: BTreeMap::new() };
+            let mut tracked = Tracked { group: Arc::clone(group), rebalances, histories: OrdMap::new() };
             for lag in partitions {
                 let key = (lag.topic_id, lag.partition.clone());
                 let mut history = histories.remove(&key).unwrap_or_default();

@@ -2,11 +2,11 @@
 //!
 //! An out-of-range error would not show a truncation, because the source's log may have grown back.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::records::parse_header;
@@ -36,16 +36,16 @@ pub(crate) struct Checker<'a> {
 
 impl Checker<'_> {
     /// Compares each partition's log before an offset. The caller has compared the topic ids.
-    pub(crate) async fn check(&self, source: &Arc<Metadata>, ends: &BTreeMap<TopicPartition, Offset>) -> Outcomes {
+    pub(crate) async fn check(&self, source: &Arc<Metadata>, ends: &OrdMap<TopicPartition, Offset>) -> Outcomes {
         let mut outcomes = self.compare_epochs(source, ends).await;
         self.compare_last_batches(source, &mut outcomes).await;
         outcomes
     }
 
     /// Asks the source where the epoch of the last copied batch ends, as a follower does (KIP-320).
-    async fn compare_epochs(&self, source: &Arc<Metadata>, ends: &BTreeMap<TopicPartition, Offset>) -> Outcomes {
+    async fn compare_epochs(&self, source: &Arc<Metadata>, ends: &OrdMap<TopicPartition, Offset>) -> Outcomes {
         let mut outcomes = Outcomes::new();
-        let mut epochs = BTreeMap::new();
+        let mut epochs = OrdMap::new();
         for (partition, end) in ends.clone() {
             let copied = self.state.partition(&partition).and_then(|state| state.epoch_before(end));
             let has_id = !source.topic_id(&partition.topic).is_zero();
@@ -141,7 +141,7 @@ impl Checker<'_> {
     }
 }
 
-type Outcomes = BTreeMap<TopicPartition, Result<Continuity>>;
+type Outcomes = OrdMap<TopicPartition, Result<Continuity>>;
 
 /// Compares the last epoch of the copy and its end with those that the source has found for that epoch. An earlier epoch
 /// means that the source's leader has never had the copy's last batches, however long its log is.

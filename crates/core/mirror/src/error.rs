@@ -1,8 +1,8 @@
 //! Why a command or a request has failed.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use ottla_collections::OrdMap;
 use ottla_extension::mirror::MirrorId;
 use ottla_protocol::ErrorCode;
 use ottla_text::shell::Command;
@@ -98,7 +98,7 @@ impl Side {
     }
 
     /// Like [`Self::own`], for each item of a call.
-    pub(crate) fn own_each<K: Ord, V>(self, results: ottla_admin::Results<K, V>) -> BTreeMap<K, Result<V>> {
+    pub(crate) fn own_each<K: Ord, V>(self, results: ottla_admin::Results<K, V>) -> OrdMap<K, Result<V>> {
         results.into_iter().map(|(item, result)| (item, self.own(result))).collect()
     }
 }

@@ -4,13 +4,13 @@
 //! copied output, which a failover would lose. So a [`Snapshot`] reads the commits first, and then the ends of all
 //! partitions. It is committed once the copy has everything up to those ends.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_admin::hidden::Writer;
 use ottla_admin::{Commits, Coordinators};
 use ottla_client_core::{GroupListing, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_text::abbreviate;
 
@@ -31,15 +31,15 @@ const MAX_TRANSACTION_TIME: Duration = Duration::from_secs(900);
 pub(crate) struct Snapshot {
     pub(crate) read_at: Timestamp,
     /// The groups that have offsets in the mirror's topics, with only those offsets.
-    pub(crate) groups: BTreeMap<String, (GroupListing, Commits)>,
+    pub(crate) groups: OrdMap<String, (GroupListing, Commits)>,
     pub(crate) coordinators: Coordinators,
     /// Those of them that also have offsets in other topics, each with the first of these.
-    pub(crate) straddling: BTreeMap<String, Arc<str>>,
+    pub(crate) straddling: OrdMap<String, Arc<str>>,
     /// The groups that had moved before this was read. Any other may have stopped in the source since.
-    moved: BTreeSet<String>,
+    moved: OrdSet<String>,
     /// The source's metadata, with only the mirror's topics.
     pub(crate) metadata: Arc<Metadata>,
-    pub(crate) ends: BTreeMap<TopicPartition, Offset>,
+    pub(crate) ends: OrdMap<TopicPartition, Offset>,
 }
 
 impl Snapshot {
@@ -50,8 +50,8 @@ impl Snapshot {
         let (mut listed, coordinators) = list_groups(source).await?;
         listed.retain(|group| state.settings.selects_group(&group.id));
 
-        let mut groups = BTreeMap::new();
-        let mut straddling = BTreeMap::new();
+        let mut groups = OrdMap::new();
+        let mut straddling = OrdMap::new();
         for (group, commits) in read_positions(&source.knowing(&coordinators), listed, require_stable).await {
             // The transactions of other applications must not hold up the mirror.
             let wanted = commits.and_then(|mut commits| {
@@ -61,7 +61,7 @@ impl Snapshot {
                 }
 
                 commits.retain(|partition, _| !is_left_out(&partition.topic));
-                all(commits)
+                ottla_admin::all(commits)
             });
             let commits = wanted.map_err(|error| of_group(error, &group.id))?;
             groups.insert(group.id.clone(), (group, commits));
@@ -96,7 +96,7 @@ pub(crate) enum Arrival {
     /// There is no snapshot, or records are missing.
     Pending,
     /// The copies have the records, but not yet the ends of their transactions in these topics.
-    OpenTransactions(BTreeSet<Arc<str>>),
+    OpenTransactions(OrdSet<Arc<str>>),
     Complete,
 }
 
@@ -105,7 +105,7 @@ pub(crate) struct GroupCopier {
     /// The snapshot that waits for its records.
     pending: Option<Snapshot>,
     /// What this process has committed, and when it began to.
-    committed: BTreeMap<String, Commits>,
+    committed: OrdMap<String, Commits>,
     committed_since: Duration,
     /// Since when the snapshot has waited only for open transactions.
     blocked_since: Option<Duration>,
@@ -136,7 +136,7 @@ impl GroupCopier {
         destination: &Client<'_>,
         copies: &Arc<Metadata>,
         state: &State,
-        active: &BTreeSet<Arc<str>>,
+        active: &OrdSet<Arc<str>>,
     ) -> Arrival {
         let blocked_since = self.blocked_since.take();
         let is_copied = |(name, id): (&Arc<str>, _)| active.contains(name) && state.topics[name].source_id == id;
@@ -152,7 +152,7 @@ impl GroupCopier {
 
         let open =
             stable.into_iter().filter(|(partition, offset)| *offset < in_copy(state, partition, ends[partition]));
-        let topics = BTreeSet::from_iter(open.map(|(partition, _)| partition.topic));
+        let topics = OrdSet::from_iter(open.map(|(partition, _)| partition.topic));
         if topics.is_empty() {
             return Arrival::Complete;
         }
@@ -179,8 +179,8 @@ impl GroupCopier {
         copies: &Arc<Metadata>,
         state: &mut State,
         residents: &Residents,
-    ) -> Result<BTreeSet<Arc<str>>> {
-        let Some(mut snapshot) = self.pending.take() else { return Ok(BTreeSet::new()) };
+    ) -> Result<OrdSet<Arc<str>>> {
+        let Some(mut snapshot) = self.pending.take() else { return Ok(OrdSet::new()) };
         state.split_groups.clear();
         state.left_at.retain(|id, _| residents.contains_key(id));
 
@@ -204,7 +204,7 @@ impl GroupCopier {
             self.committed_since = destination.uptime();
         }
 
-        let mut changed = BTreeMap::new();
+        let mut changed = OrdMap::new();
         for (id, (group, commits)) in &snapshot.groups {
             if !commits.is_empty() && self.committed.get(id) != Some(commits) {
                 changed.insert(id.as_str(), (kind_of(group), commits));
@@ -236,7 +236,7 @@ fn is_split(
     in_source: &GroupListing,
     commits: &Commits,
     resident: &Resident,
-    left_at: &mut BTreeMap<String, i64>,
+    left_at: &mut OrdMap<String, i64>,
 ) -> bool {
     let sum = commits.values().map(|commit| commit.offset.get()).fold(0, i64::wrapping_add);
     let earlier = left_at.entry(in_source.id.clone()).or_insert(sum);

@@ -3,29 +3,29 @@
 //! A group has one home. That is the source, until the group has members or commits of its own in a readable copy. Its
 //! coordinator enforces the rule, so a mirror that has not noticed a move yet cannot overwrite the group's offsets.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_admin::Commits;
 use ottla_admin::hidden::GroupKind;
 use ottla_client_core::GroupListing;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_text::abbreviate;
 
-use crate::client::{Client, all};
+use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::listing::{is_idle, kind_of, list_groups, read_positions};
 use crate::state::State;
 
 /// The groups whose home is the destination, by id.
-pub(crate) type Residents = BTreeMap<String, Resident>;
+pub(crate) type Residents = OrdMap<String, Resident>;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Resident {
     /// Its offsets in the copies, once one of them is its own.
     pub(crate) commits: Commits,
     /// The copies that its members subscribe to.
-    pub(crate) topics: BTreeSet<Arc<str>>,
+    pub(crate) topics: OrdSet<Arc<str>>,
     pub(crate) has_members: bool,
 }
 
@@ -56,7 +56,7 @@ pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> R
         commits.retain(|partition, _| state.topics.contains_key(&partition.topic));
         if !commits.is_empty() {
             let resident = residents.entry(group.id.clone()).or_default();
-            resident.commits = all(commits)?;
+            resident.commits = ottla_admin::all(commits)?;
             resident.has_members = !is_idle(&group);
         }
     }
@@ -65,8 +65,8 @@ pub(crate) async fn find_residents(destination: &Client<'_>, state: &State) -> R
 
 /// Returns the copies that must stay hidden, each with the reason. A running consumer would continue at its position in
 /// the earlier copy, and skip records.
-pub(crate) fn find_old_readers(state: &State, residents: &Residents) -> BTreeMap<Arc<str>, String> {
-    let mut reasons = BTreeMap::new();
+pub(crate) fn find_old_readers(state: &State, residents: &Residents) -> OrdMap<Arc<str>, String> {
+    let mut reasons = OrdMap::new();
     for (name, _) in state.topics.iter().filter(|(_, topic)| topic.replaces_exposed && !topic.is_exposed) {
         let readers = Vec::from_iter(residents.iter().filter(|(_, it)| it.topics.contains(name)).map(|(id, _)| id));
         if !readers.is_empty() {
@@ -97,7 +97,7 @@ async fn find_subscribers(destination: &Client<'_>, state: &State, groups: &[Gro
             described => described?.members,
         };
 
-        let mut topics = BTreeSet::new();
+        let mut topics = OrdSet::new();
         for member in &members {
             let assigned = member.assignment.iter().flatten().map(|partition| &partition.topic);
             let used = member.subscription.iter().chain(assigned);

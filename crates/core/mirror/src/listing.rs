@@ -1,12 +1,13 @@
 //! Reads the groups of either cluster, and their positions.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_admin::hidden::GroupKind;
 use ottla_admin::{Commit, Coordinators};
-use ottla_client_core::GroupListing;
+use ottla_client_core::{GroupListing, TopicPartition};
 
-use crate::client::{Client, Results, all, only};
+use crate::client::{Client, only};
 use crate::error::Result;
 
 /// Returns whether a group has no members, as far as its listing tells. That has no state before Kafka 2.6.
@@ -16,7 +17,7 @@ pub(crate) fn is_idle(group: &GroupListing) -> bool {
 
 /// Lists the groups that the client may describe. Fails unless every broker responds.
 pub(crate) async fn list_groups(client: &Client<'_>) -> Result<(Vec<GroupListing>, Coordinators)> {
-    let by_broker = client.side.own(client.admin.list_groups().await.and_then(all))?;
+    let by_broker = client.side.own(client.admin.list_groups().await.and_then(ottla_admin::all))?;
     let listed = by_broker.iter().flat_map(|(broker, groups)| groups.iter().map(|group| (group.id.clone(), *broker)));
     let coordinators = Arc::new(listed.collect());
     Ok((by_broker.into_values().flatten().collect(), coordinators))
@@ -40,7 +41,7 @@ pub(crate) async fn read_positions(
     client: &Client<'_>,
     groups: Vec<GroupListing>,
     require_stable: bool,
-) -> Vec<(GroupListing, Result<Results<Commit>>)> {
+) -> Vec<(GroupListing, Result<BTreeMap<TopicPartition, Result<Commit>>>)> {
     let ids = |kind| Vec::from_iter(groups.iter().filter(|group| kind_of(group) == kind).map(|group| group.id.clone()));
     let mut positions = client.admin.list_commits(ids(GroupKind::Committing), require_stable).await;
 
@@ -57,5 +58,6 @@ pub(crate) async fn read_positions(
 
     // Two brokers may list a group whose coordinator is moving.
     let listed = groups.into_iter().filter_map(|group| Some((positions.remove(&group.id)?, group)));
-    listed.map(|(commits, group)| (group, client.side.own(commits).map(|each| client.side.own_each(each)))).collect()
+    let own_each = |commits: BTreeMap<_, _>| commits.into_iter().map(|(at, it)| (at, client.side.own(it))).collect();
+    listed.map(|(commits, group)| (group, client.side.own(commits).map(own_each))).collect()
 }

@@ -3,12 +3,13 @@
 //! The mirror's own copy of the offsets is some seconds old, so a group that simply restarted in the destination would
 //! repeat records. Nothing else ever writes offsets to the source.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_admin::hidden::{GroupKind, Writer};
 use ottla_admin::{Commit, Commits};
 use ottla_client_core::{GroupListing, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_text::abbreviate;
@@ -137,7 +138,7 @@ impl GroupMove {
         }
         self.offsets = offsets;
 
-        let straddling = BTreeMap::from_iter(left_out.map(|partition| (group.clone(), partition.topic)));
+        let straddling = OrdMap::from_iter(left_out.map(|partition| (group.clone(), partition.topic)));
         self.warnings.extend(describe_straddling(&straddling));
         Ok(())
     }
@@ -219,7 +220,7 @@ impl GroupMove {
         let groups = BTreeMap::from([(self.group.clone(), self.offsets.clone())]);
         let commit = async || {
             let results = client.admin.commit_offsets(&groups).await.into_values().flatten();
-            client.side.own(all(results.collect()))
+            client.side.own(ottla_admin::all(results.collect()))
         };
         match client.retry(commit).await {
             Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => {
@@ -241,7 +242,7 @@ async fn find_stopped(client: &Client<'_>, group: &str) -> Result<Option<GroupLi
 
 /// Returns a group's offsets, once no transaction is about to change them.
 async fn read_settled(client: &Client<'_>, group: GroupListing) -> Result<Commits> {
-    let read = async || all(read_positions(client, vec![group.clone()], true).await.remove(0).1?);
+    let read = async || ottla_admin::all(read_positions(client, vec![group.clone()], true).await.remove(0).1?);
     match client.retry(read).await {
         Err(error) if error.code() == Some(ErrorCode::UnstableOffsetCommit) => Err(Error::blocked(format!(
             "an open transaction in {} has offsets of the group; wait until it ends or times out",
@@ -271,8 +272,8 @@ async fn notice_failures(reader: &Reader<'_>, state: &mut State, offsets: &Commi
     let copies = if state.phase == Phase::Promoted { Client::destination(source.env) } else { reader.client.clone() };
     let find = async || {
         let view = read_source_view(&source, state).await?;
-        let mut failures = BTreeMap::new();
-        let mut ends = BTreeMap::new();
+        let mut failures = OrdMap::new();
+        let mut ends = OrdMap::new();
         for (partition, commit) in offsets {
             let topic = &state.topics[&partition.topic];
             if view.topic(&partition.topic).is_none() || topic.has_other_source(view.topic_id(&partition.topic)) {
@@ -320,21 +321,22 @@ async fn release(env: &dyn Environment, plan: &GroupMove) -> Result<()> {
     let destination = Client::destination(env);
     let attempt = async || {
         let copies = reader.copies().await?;
-        let commits = only(destination.admin.list_commits(vec![plan.group.clone()], false).await).and_then(all);
+        let commits =
+            only(destination.admin.list_commits(vec![plan.group.clone()], false).await).and_then(ottla_admin::all);
         let mut commits = destination.side.own(commits)?;
         commits.retain(|partition, _| copies.partition(partition).is_some());
         if commits.is_empty() {
             return Ok(());
         }
 
-        let groups = BTreeMap::from([(plan.group.as_str(), (GroupKind::Committing, &commits))]);
+        let groups = OrdMap::from([(plan.group.as_str(), (GroupKind::Committing, &commits))]);
         destination.side.own(only(Writer::new(&reader.client.admin, &copies).commit(&groups).await))
     };
     destination.retry(attempt).await
 }
 
 fn topics_where(state: &State, offsets: &Commits, matches: impl Fn(&TopicState) -> bool) -> Vec<Arc<str>> {
-    let topics = BTreeSet::from_iter(offsets.keys().map(|partition| &partition.topic));
+    let topics = OrdSet::from_iter(offsets.keys().map(|partition| &partition.topic));
     topics.into_iter().filter(|topic| matches(&state.topics[*topic])).cloned().collect()
 }
 

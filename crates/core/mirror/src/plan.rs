@@ -1,10 +1,10 @@
 //! `ottla mirror run --dry-run`: what a mirror would copy, and what would block it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 use ottla_admin::hidden::find_foreign_broker;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::records::{BatchError, parse_header};
 use ottla_text::{abbreviate, matches_glob};
@@ -76,7 +76,7 @@ impl Plan {
     /// Returns everything that blocks the mirror or one of its topics.
     #[must_use]
     pub fn all_blockers(&self) -> Vec<String> {
-        let mut by_reason = BTreeMap::<_, Vec<_>>::new();
+        let mut by_reason = OrdMap::<_, Vec<_>>::new();
         for topic in &self.topics {
             if let Verdict::Blocked(reason) = &topic.verdict {
                 by_reason.entry(reason).or_default().push(&topic.name);
@@ -223,7 +223,7 @@ async fn check_configs(
     source: &Metadata,
 ) {
     let mut topics = Vec::new();
-    let mut originals = BTreeMap::new();
+    let mut originals = OrdMap::new();
     let mut short_lived = Vec::new();
     let names = source.topics.iter().map(|topic| Arc::clone(&topic.name)).collect();
     for (name, described) in Client::source(destination.env).describe_configs(names).await {

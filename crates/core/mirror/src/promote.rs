@@ -3,11 +3,11 @@
 //! Saving [`Phase::Promoting`] is the point of no return. Before it, an error leaves the mirror as it was, and a waiting
 //! process continues the copy. After it, any promotion finishes the work without the source.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_text::{abbreviate, plural};
 
@@ -210,7 +210,7 @@ async fn finish(mut writer: Writer<'_>, mut state: State) -> Result<Promotion> {
 }
 
 /// Returns the hidden topics, and their ends after all earlier appends.
-async fn settled_copies(writer: &Writer<'_>) -> Result<(Arc<Metadata>, BTreeMap<TopicPartition, Offset>)> {
+async fn settled_copies(writer: &Writer<'_>) -> Result<(Arc<Metadata>, OrdMap<TopicPartition, Offset>)> {
     let attempt = async || {
         let copies = writer.reader.copies().await?;
         let ends = all(writer.client().settled_ends(&copies, &copies.all_partitions()).await)?;
@@ -291,7 +291,7 @@ async fn active_groups(source: &Client<'_>, snapshot: &Snapshot) -> Result<Optio
 /// Describes how the hidden topics differ from the source's.
 fn differences(
     copies: &Metadata,
-    ends: &BTreeMap<TopicPartition, Offset>,
+    ends: &OrdMap<TopicPartition, Offset>,
     state: &State,
     source: &Snapshot,
 ) -> Vec<String> {

@@ -1,7 +1,6 @@
 //! The names of the source's topics, which the destination does not create automatically while the mirror exists.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_config::topic::restore::{ANY_TOPIC, MIRROR_SOURCE_TOPICS};
 
 use crate::client::only;
@@ -19,7 +18,7 @@ pub(crate) fn to_config<'a>(names: impl Iterator<Item = &'a str>) -> String {
 
 pub(crate) async fn write(writer: &Writer<'_>, names: String) -> Result<()> {
     let change = vec![(MIRROR_SOURCE_TOPICS.to_owned(), Some(names).filter(|names| !names.is_empty()))];
-    only(writer.client().alter_configs(BTreeMap::from([(writer.reader.topic(), change)])).await)
+    only(writer.client().alter_configs(OrdMap::from([(writer.reader.topic(), change)])).await)
 }
 
 /// Frees the names of the promoted topics. The source's other topics have not moved.

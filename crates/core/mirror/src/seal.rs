@@ -1,11 +1,11 @@
 //! Ends the open transactions of the copies, and publishes them. Every step can be repeated.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_admin::{ProducerState, hidden};
 use ottla_client_core::TopicPartition;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::EndTxn;
@@ -65,13 +65,13 @@ fn marker(state: &ProducerState) -> Option<EndTxn> {
 ///
 /// If the destination has lost the end of a copy, its offsets are not used again. A group may have committed them.
 async fn seal(writer: &Writer<'_>, state: &State) -> Result<usize> {
-    let aborted = RefCell::new(BTreeSet::new());
+    let aborted = RefCell::new(OrdSet::new());
     let attempt = async || {
         let client = writer.client();
         let copies = writer.reader.copies().await?;
         let partitions = copies.all_partitions();
 
-        let mut chunks = BTreeMap::new();
+        let mut chunks = OrdMap::new();
         for (partition, (end, open)) in all(open_transactions(client, &copies, &partitions).await)? {
             let min_end = state.partition(&partition).map_or(end, |state| state.max_end);
             aborted.borrow_mut().extend(open.iter().map(|marker| (partition.clone(), marker.producer_id)));

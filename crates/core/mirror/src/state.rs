@@ -3,11 +3,11 @@
 //! The position in a partition is the end of its copy. The state has what the copy cannot tell: which log it is a copy
 //! of, and whether the source may have changed behind that position.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::mirror::Access;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, TopicId};
 use ottla_text::shell::Command;
@@ -49,20 +49,20 @@ pub(crate) struct State {
     pub(crate) released_by: Option<i64>,
     pub(crate) settings: Settings,
     pub(crate) source_cluster_id: Option<String>,
-    pub(crate) topics: BTreeMap<Arc<str>, TopicState>,
+    pub(crate) topics: OrdMap<Arc<str>, TopicState>,
     /// The groups whose offsets were last copied, and when those were read.
-    pub(crate) groups: BTreeSet<String>,
+    pub(crate) groups: OrdSet<String>,
     pub(crate) groups_read_at: Option<Timestamp>,
     /// The groups that have older offsets in the copy, but that the source no longer shows or the settings exclude.
-    pub(crate) stale_groups: BTreeSet<String>,
+    pub(crate) stale_groups: OrdSet<String>,
     /// The groups that have members or commits of their own in the copies.
-    pub(crate) moved_groups: BTreeSet<String>,
+    pub(crate) moved_groups: OrdSet<String>,
     /// Those of them that have members in the source too, or later offsets there.
-    pub(crate) split_groups: BTreeSet<String>,
+    pub(crate) split_groups: OrdSet<String>,
     /// The sum of each moved group's offsets in the source, when it had just left or was last not ahead there.
-    pub(crate) left_at: BTreeMap<String, i64>,
+    pub(crate) left_at: OrdMap<String, i64>,
     /// The groups that also have offsets in topics which the mirror leaves out, each with the first of those.
-    pub(crate) straddling_groups: BTreeMap<String, Arc<str>>,
+    pub(crate) straddling_groups: OrdMap<String, Arc<str>>,
     /// The topics whose open transactions keep newer offsets from being committed.
     pub(crate) open_transactions: Vec<Arc<str>>,
     /// How many offsets per second the lag has recently shrunk by.
@@ -173,7 +173,7 @@ impl State {
     }
 
     /// Notes the groups whose offsets have just been copied.
-    pub(crate) fn set_groups(&mut self, groups: BTreeSet<String>) {
+    pub(crate) fn set_groups(&mut self, groups: OrdSet<String>) {
         self.stale_groups.retain(|id| !groups.contains(id));
         let capacity = MAX_STALE_GROUPS - self.stale_groups.len().min(MAX_STALE_GROUPS);
         self.stale_groups.extend(self.groups.difference(&groups).take(capacity).cloned());

@@ -3,10 +3,10 @@
 //! Each record of the topic is the whole state, so only the last one counts. A process takes over by raising the
 //! topic's generation. The brokers then hide all of the mirror's topics from the earlier process.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_config::topic::restore::{MIRROR_GENERATION, RESTORE_ID};
 use ottla_extension::hidden::Chunk;
 use ottla_extension::mirror::MirrorId;
@@ -157,7 +157,7 @@ impl<'a> Writer<'a> {
         let reader = Reader::with_id(env, MirrorId { name, generation: Some(generation) });
 
         let change = vec![(MIRROR_GENERATION.to_owned(), Some(generation.to_string()))];
-        let changes = BTreeMap::from([(reader.topic(), change)]);
+        let changes = OrdMap::from([(reader.topic(), change)]);
         match reader.client.retry(async || only(reader.client.alter_configs(changes.clone()).await)).await {
             Err(error) if error.code() == Some(ErrorCode::InvalidConfig) => return Err(Error::Fenced),
             result => result?,
@@ -206,7 +206,7 @@ impl<'a> Writer<'a> {
         let status = Status::of(self.name(), state, state.saved_at);
         let report = status.to_report();
         let partition = self.reader.partition.clone();
-        let chunks = BTreeMap::from([(partition.clone(), encode(state, offset))]);
+        let chunks = OrdMap::from([(partition.clone(), encode(state, offset))]);
 
         if only(self.client().append(&self.metadata, &chunks, Some(&report)).await).is_err() {
             let append = async || {
@@ -221,7 +221,7 @@ impl<'a> Writer<'a> {
         if offset.get() % RECORDS_PER_TRIM == RECORDS_PER_TRIM - 1 {
             // A reader may just be fetching one of the last records. After a failure, the next trim deletes more.
             let start = Offset::new(offset.get() - RECORDS_PER_TRIM / 2);
-            self.client().trim(&self.metadata, BTreeMap::from([(partition, start)])).await;
+            self.client().trim(&self.metadata, OrdMap::from([(partition, start)])).await;
         }
 
         env.notify(Event::Progress(&status));

@@ -1,9 +1,9 @@
 //! What a mirror's state means for its operator.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_extension::mirror::{Access, MAX_SILENCE_MS, MirrorReport};
 use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_text::abbreviate;
@@ -218,7 +218,7 @@ fn split_groups(state: &State) -> Option<Problem> {
 }
 
 /// Returns a warning about the groups that also read topics which stay in the source.
-pub(crate) fn describe_straddling(groups: &BTreeMap<String, Arc<str>>) -> Option<String> {
+pub(crate) fn describe_straddling(groups: &OrdMap<String, Arc<str>>) -> Option<String> {
     let groups = Vec::from_iter(groups.iter().map(|(id, topic)| format!("{id} (reads {topic})")));
     let advice = "these groups also read topics that the mirror leaves out, and work only once this cluster has those";
     (!groups.is_empty()).then(|| format!("{advice}: {}", abbreviate(&groups)))

@@ -1,7 +1,6 @@
 //! The metadata that accompanies a schema.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
@@ -13,13 +12,13 @@ pub(crate) const VERSION_PROPERTY: &str = "confluent:version";
 #[serde(default)]
 pub(crate) struct Metadata {
     /// The tags of each field path.
-    #[serde(deserialize_with = "without_nulls", skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) tags: BTreeMap<String, BTreeSet<String>>,
-    #[serde(deserialize_with = "properties", skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) properties: BTreeMap<String, String>,
+    #[serde(deserialize_with = "without_nulls", skip_serializing_if = "OrdMap::is_empty")]
+    pub(crate) tags: OrdMap<String, OrdSet<String>>,
+    #[serde(deserialize_with = "properties", skip_serializing_if = "OrdMap::is_empty")]
+    pub(crate) properties: OrdMap<String, String>,
     /// The names of the properties that clients should not display.
-    #[serde(deserialize_with = "null_as_default", skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) sensitive: BTreeSet<String>,
+    #[serde(deserialize_with = "null_as_default", skip_serializing_if = "OrdSet::is_empty")]
+    pub(crate) sensitive: OrdSet<String>,
 }
 
 impl Metadata {
@@ -55,18 +54,18 @@ where
 }
 
 /// Deserializes a map in which `null` stands for an absent entry.
-fn without_nulls<'de, D, T>(deserializer: D) -> Result<BTreeMap<String, T>, D::Error>
+fn without_nulls<'de, D, T>(deserializer: D) -> Result<OrdMap<String, T>, D::Error>
 where
     D: Deserializer<'de>,
     T: Deserialize<'de>,
 {
-    let entries: BTreeMap<String, Option<T>> = null_as_default(deserializer)?;
+    let entries: OrdMap<String, Option<T>> = null_as_default(deserializer)?;
     Ok(entries.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
 }
 
 /// Deserializes properties. Like Confluent's registry, it accepts numbers and booleans as their text.
-fn properties<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
-    let values: BTreeMap<String, Value> = without_nulls(deserializer)?;
+fn properties<'de, D: Deserializer<'de>>(deserializer: D) -> Result<OrdMap<String, String>, D::Error> {
+    let values: OrdMap<String, Value> = without_nulls(deserializer)?;
     let text = |value: Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     Ok(values.into_iter().map(|(name, value)| (name, text(value))).collect())
 }

@@ -1,7 +1,6 @@
 //! The rules that accompany a schema. The registry stores them, and clients execute them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::limits::excerpt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -15,12 +14,12 @@ const DATA_MODES: &[&str] = &["WRITE", "READ", "WRITEREAD"];
 /// not know are kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct RuleSet(BTreeMap<String, Value>);
+pub(crate) struct RuleSet(OrdMap<String, Value>);
 
 impl RuleSet {
     /// Checks each field whose name ends in `Rules`. It must be null, or an array of valid rules with distinct names.
     pub(crate) fn validate(&self) -> ApiResult<()> {
-        let mut names = BTreeSet::new();
+        let mut names = OrdSet::new();
         for (phase, list) in self.0.iter().filter(|(phase, list)| phase.ends_with("Rules") && !list.is_null()) {
             let invalid = |reason: &str| {
                 Code::InvalidRuleSet.with(format!("Invalid rule set: each of the {} needs {reason}.", excerpt(phase)))
@@ -51,14 +50,14 @@ impl RuleSet {
 
     /// Merges layers. A rule replaces the one of the same name in an earlier layer. Returns `None` if nothing remains.
     pub(crate) fn merge<'a>(layers: impl IntoIterator<Item = Option<&'a Self>>) -> Option<Self> {
-        let mut merged = BTreeMap::<String, Value>::new();
+        let mut merged = OrdMap::<String, Value>::new();
         for (phase, value) in layers.into_iter().flatten().flat_map(|layer| &layer.0) {
             if value.is_null() || value.as_array().is_some_and(Vec::is_empty) {
                 continue;
             }
 
             if let (Some(Value::Array(rules)), Some(overrides)) = (merged.get_mut(phase), value.as_array()) {
-                let names: BTreeSet<_> = overrides.iter().filter_map(|rule| text(rule, "name")).collect();
+                let names: OrdSet<_> = overrides.iter().filter_map(|rule| text(rule, "name")).collect();
                 rules.retain(|rule| text(rule, "name").is_none_or(|name| !names.contains(name)));
                 rules.extend_from_slice(overrides);
             } else {
@@ -72,7 +71,7 @@ impl RuleSet {
 
     /// Removes the rules with these names.
     pub(crate) fn remove(&mut self, names: &[String]) {
-        let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+        let names: OrdSet<&str> = names.iter().map(String::as_str).collect();
         for rules in self.0.values_mut().filter_map(Value::as_array_mut) {
             rules.retain(|rule| text(rule, "name").is_none_or(|name| !names.contains(name)));
         }

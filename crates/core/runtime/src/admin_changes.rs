@@ -1,8 +1,8 @@
 //! Turns the admin changes that write no metadata record into events for the history, with their user (ADR 0035).
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use ottla_collections::OrdMap;
 use ottla_engine::Mono;
 use ottla_engine::effect::Response;
 use ottla_engine::event::Caller;
@@ -26,7 +26,7 @@ pub struct AdminChange {
     subject: Option<Id>,
     requester: Requester,
     /// The offset below which the request deletes records, by partition.
-    trims: BTreeMap<Part, i64>,
+    trims: OrdMap<Part, i64>,
 }
 
 /// The group and the time of a connection's last commit from outside a group, or the time of its last purge.
@@ -67,7 +67,7 @@ impl AdminChange {
             _ => return None,
         };
 
-        let trims = if let RequestBody::DeleteRecords(it) = &request.body { trims_of(it) } else { BTreeMap::new() };
+        let trims = if let RequestBody::DeleteRecords(it) = &request.body { trims_of(it) } else { OrdMap::new() };
         Some(Box::new(Self { kind, subject, requester: requester(&Caller::from_request(request)), trims }))
     }
 
@@ -116,8 +116,8 @@ impl AdminChange {
     }
 }
 
-fn trims_of(request: &DeleteRecordsRequest) -> BTreeMap<Part, i64> {
-    let mut trims = BTreeMap::new();
+fn trims_of(request: &DeleteRecordsRequest) -> OrdMap<Part, i64> {
+    let mut trims = OrdMap::new();
     for topic in &request.topics {
         for partition in &topic.partitions {
             let part = Part { topic: topic.name.as_str().into(), partition: partition.partition_index };

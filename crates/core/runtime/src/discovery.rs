@@ -1,7 +1,6 @@
 //! The requests with which a new node learns about the cluster that it joins.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_engine::config::cluster_defaults::{self, Description};
 use ottla_engine::metadata::{METADATA_TOPIC, ResourceType};
@@ -30,11 +29,11 @@ pub struct Cluster {
     /// The controllers' endpoints. Never empty.
     pub controllers: Vec<Endpoint>,
     /// The ids of the controllers.
-    pub controller_ids: BTreeSet<i32>,
+    pub controller_ids: OrdSet<i32>,
     /// The brokers' endpoints by id, including fenced brokers. Empty if the queried node is a controller.
-    pub brokers: BTreeMap<i32, Endpoint>,
+    pub brokers: OrdMap<i32, Endpoint>,
     /// The ids of all nodes, including fenced brokers. `None` if the queried node cannot list them all.
-    pub node_ids: Option<BTreeSet<i32>>,
+    pub node_ids: Option<OrdSet<i32>>,
     /// Whether the cluster has [`AUTO_REPLICATION`]. False if the queried node does not say.
     pub has_auto_replication: bool,
     /// Whether the queried node is on another machine.
@@ -109,7 +108,7 @@ pub fn read_cluster(
         // List the queried address first, because it is known to work. The others are the controllers' advertised
         // endpoints.
         let mut controllers = vec![node.clone()];
-        let mut controller_ids = BTreeSet::new();
+        let mut controller_ids = OrdSet::new();
         for (id, other) in listed {
             controller_ids.insert(id);
             if !controllers.contains(&other) {
@@ -141,11 +140,11 @@ pub fn read_cluster(
         return Err(DiscoveryError::ControllersUnknown);
     }
 
-    let controller_ids: BTreeSet<i32> = quorum.nodes.iter().map(|node| node.node_id).collect();
+    let controller_ids: OrdSet<i32> = quorum.nodes.iter().map(|node| node.node_id).collect();
 
     // Controllers that are not voters appear as observers.
     let observers = partition.iter().flat_map(|partition| &partition.observers).map(|observer| observer.replica_id);
-    let brokers = BTreeMap::from_iter(listed);
+    let brokers = OrdMap::from_iter(listed);
     let node_ids = brokers.keys().chain(&controller_ids).copied().chain(observers);
     let node_ids = lists_fenced_brokers(peer).then(|| node_ids.collect());
 

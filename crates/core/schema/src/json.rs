@@ -4,9 +4,9 @@
 
 pub(crate) mod payload;
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
+use ottla_collections::OrdMap;
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 
 /// A JSON value. `Display` prints it without whitespace.
@@ -301,7 +301,7 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Json, A::Error> {
         let mut members = Vec::<(String, Json)>::new();
-        let mut positions = BTreeMap::new();
+        let mut positions = OrdMap::new();
         while let Some(key) = access.next_key::<String>()? {
             let value = access.next_value_seed(Builder(self.0))?;
             let position = *positions.entry(key.clone()).or_insert(members.len());

@@ -1,8 +1,7 @@
 //! The tags that a schema attaches to its records and fields. Rules select fields by these tags, for example to encrypt
 //! them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::json::Json;
@@ -50,20 +49,20 @@ pub struct EntityTags {
 #[derive(Default)]
 struct Edit<'a> {
     added: Vec<&'a str>,
-    removed: BTreeSet<&'a str>,
+    removed: OrdSet<&'a str>,
 }
 
 /// Lists and edits tags. Each format calls [`Self::visit`] for all entities of a schema.
 pub(crate) struct Tagger<'a> {
     /// The edits whose entities have not been visited yet.
-    edits: BTreeMap<EntityType, BTreeMap<&'a str, Edit<'a>>>,
+    edits: OrdMap<EntityType, OrdMap<&'a str, Edit<'a>>>,
     found: Vec<EntityTags>,
     budget: Budget,
 }
 
 impl<'a> Tagger<'a> {
     pub(crate) fn new(added: &'a [EntityTags], removed: &'a [EntityTags]) -> Self {
-        let mut tagger = Self { edits: BTreeMap::new(), found: Vec::new(), budget: Budget::new(MAX_PATH_BYTES) };
+        let mut tagger = Self { edits: OrdMap::new(), found: Vec::new(), budget: Budget::new(MAX_PATH_BYTES) };
         for EntityTags { schema_entity, tags } in added {
             tagger.edit(schema_entity).added.extend(tags.iter().map(String::as_str));
         }
@@ -90,7 +89,7 @@ impl<'a> Tagger<'a> {
     pub(crate) fn visit(&mut self, names: &[(EntityType, &str)], tags: Vec<String>) -> Option<Vec<String>> {
         let edits: Vec<_> = names.iter().filter_map(|(kind, path)| self.edits.get_mut(kind)?.remove(*path)).collect();
         let edited = (!edits.is_empty()).then(|| {
-            let mut excluded: BTreeSet<&str> = edits.iter().flat_map(|edit| &edit.removed).copied().collect();
+            let mut excluded: OrdSet<&str> = edits.iter().flat_map(|edit| &edit.removed).copied().collect();
             let all = tags.iter().map(String::as_str).chain(edits.iter().flat_map(|edit| &edit.added).copied());
             all.filter(|tag| excluded.insert(tag)).map(str::to_owned).collect()
         });

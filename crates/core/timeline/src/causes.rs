@@ -5,8 +5,7 @@
 //!
 //! No sequence of rules leads back to an event, so every chain of causes ends.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_extension::event::names::*;
 use ottla_extension::event::{Id, Level, Record, RecordKey, Trigger};
 
@@ -38,7 +37,7 @@ fn guessed(at: Option<usize>) -> Option<Cause> {
 /// Inserts the events that triggers imply, but that no node may have recorded: a dead process reports nothing.
 pub(crate) fn add_implied_events(records: Vec<Record>) -> Vec<Record> {
     let mut all = Vec::with_capacity(records.len());
-    let mut seen_ms = BTreeMap::<(Id, &str), i64>::new();
+    let mut seen_ms = OrdMap::<(Id, &str), i64>::new();
     for record in records {
         let time_ms = record.key.time_ms;
         if record.kind == BROKER_UNFENCED {

@@ -1,8 +1,8 @@
 //! The records that one node keeps: its own, and copies of other nodes'.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_extension::event::{Category, Id, OMITTED, Query, Record, RecordKey};
 
 /// The estimated memory of a record, besides its JSON and its subject's name.
@@ -24,7 +24,7 @@ pub struct History {
 /// The records of one category.
 #[derive(Debug, Default)]
 struct Section {
-    entries: BTreeMap<RecordKey, Entry>,
+    entries: OrdMap<RecordKey, Entry>,
     size_bytes: usize,
     /// The time of the newest record that is known to be missing.
     omitted_ms: Option<i64>,

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use ottla_collections::OrdMap;
 use ottla_extension::event::names::*;
 use ottla_extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
@@ -107,7 +108,7 @@ enum Similarity<'a> {
 pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Vec<Incident> {
     let causes: Vec<_> = (0..index.records.len()).map(|at| index.cause_of(at)).collect();
     let mut sets = DisjointSets((0..causes.len()).collect());
-    let mut last_similar = BTreeMap::new();
+    let mut last_similar = OrdMap::new();
     for (at, record) in index.records.iter().enumerate() {
         let related = [causes[at].map(|it| it.at), predecessor(index, at)];
         for other in related.into_iter().flatten() {
@@ -128,7 +129,7 @@ pub(crate) fn fold(index: &Index<'_>, is_wanted: impl Fn(&Record) -> bool) -> Ve
         sets.join(one, other);
     }
 
-    let mut members = BTreeMap::<usize, Vec<usize>>::new();
+    let mut members = OrdMap::<usize, Vec<usize>>::new();
     for at in 0..causes.len() {
         members.entry(sets.root(at)).or_default().push(at);
     }

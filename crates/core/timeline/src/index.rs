@@ -1,7 +1,6 @@
 //! Finds records by subject, kind and time.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_extension::event::{Id, Record};
 
 /// A cause can have a later time than its effect: clocks differ, and an operation reports its events in any order.
@@ -12,12 +11,12 @@ const MAX_CANDIDATES: usize = 64;
 /// Records in the order of their keys. A record is referred to by its index.
 pub(crate) struct Index<'a> {
     pub(crate) records: &'a [Record],
-    by_subject: BTreeMap<&'a Id, BTreeMap<&'a str, Vec<usize>>>,
+    by_subject: OrdMap<&'a Id, OrdMap<&'a str, Vec<usize>>>,
 }
 
 impl<'a> Index<'a> {
     pub(crate) fn new(records: &'a [Record]) -> Self {
-        let mut by_subject = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
+        let mut by_subject = OrdMap::<_, OrdMap<_, Vec<_>>>::new();
         for (at, record) in records.iter().enumerate() {
             by_subject.entry(&record.on).or_default().entry(&*record.kind).or_default().push(at);
         }

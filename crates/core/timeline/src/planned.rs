@@ -3,8 +3,7 @@
 //! Maintenance, removals and backups are requested through configs, and a password is set with one request for each
 //! SCRAM mechanism. The operator has seen neither.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::balancer::{DECOMMISSIONING_BROKERS, MAINTENANCE_BROKERS};
 use ottla_config::broker;
 use ottla_extension::access::ACCESS_HOLD;
@@ -95,7 +94,7 @@ fn only_in(record: &Record, name: &str, other: &str) -> Vec<i32> {
 /// Returns the pairs of events that change the same password for different mechanisms, by their indexes.
 pub(crate) fn same_passwords(records: &[Record]) -> Vec<(usize, usize)> {
     let mut pairs = Vec::new();
-    let mut unpaired = BTreeMap::<_, usize>::new();
+    let mut unpaired = OrdMap::<_, usize>::new();
     for (at, record) in records.iter().enumerate().filter(|(_, record)| is_credential(record)) {
         let change = (&record.kind, record.text("user"), record.requester().map(|requester| &requester.user));
         let is_other_half = |earlier: &usize| {
@@ -113,7 +112,7 @@ pub(crate) fn same_passwords(records: &[Record]) -> Vec<(usize, usize)> {
 }
 
 /// Returns the users whose passwords the events change, if they all do that in the same way.
-pub(crate) fn users_of_passwords<'a>(records: &[&'a Record]) -> Option<BTreeSet<&'a str>> {
+pub(crate) fn users_of_passwords<'a>(records: &[&'a Record]) -> Option<OrdSet<&'a str>> {
     let first = records.first().filter(|record| is_credential(record))?;
     if records.iter().any(|record| record.kind != first.kind) {
         return None;

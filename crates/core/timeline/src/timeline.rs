@@ -1,7 +1,6 @@
 //! Combines the records of all brokers.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_extension::event::{Category, DROPPED, Id, OMITTED, Query, Record};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -42,7 +41,7 @@ impl Timeline {
         let until_ms = query.until_ms.unwrap_or(i64::MAX);
         records.sort_by_key(|it| it.key);
 
-        let mut gaps = BTreeMap::new();
+        let mut gaps = OrdMap::new();
         for record in &records {
             if [OMITTED, DROPPED].contains(&&*record.kind) && record.key.time_ms >= since_ms {
                 gaps.insert(record.category(), record.key.time_ms);

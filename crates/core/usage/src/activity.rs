@@ -1,8 +1,8 @@
 //! What one client has done on one broker.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, OffsetCommitResponse, ResponseBody};
 use ottla_protocol::records::Records;
@@ -64,7 +64,7 @@ pub(crate) struct Activity {
     /// Each is a group and a topic.
     subscriptions: Recent<(String, String), MAX_SUBSCRIPTIONS>,
     errors: Recent<(ApiKey, ErrorCode, Option<Resource>), 16>,
-    topics: BTreeMap<TopicKey, Box<TopicActivity>>,
+    topics: OrdMap<TopicKey, Box<TopicActivity>>,
     next_expiry_ms: i64,
 }
 
@@ -136,7 +136,7 @@ impl Activity {
         let mut rejection = None;
 
         // The response need not list the partitions in the order of the request.
-        let mut failed = BTreeMap::<TopicKey, BTreeSet<i32>>::new();
+        let mut failed = OrdMap::<TopicKey, OrdSet<i32>>::new();
         if let Outcome::Response(ResponseBody::Produce(response)) = outcome {
             let has_ids = matches!(topics.first(), Some((TopicKey::Id(_), _)));
             for topic in &response.responses {

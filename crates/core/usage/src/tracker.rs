@@ -3,11 +3,12 @@
 //! A connected client is never forgotten. Those that have left make room for new ones: first those that have used no
 //! topic, and then the oldest. Times are milliseconds on a monotonic clock.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::messages::ApiKey;
 
 use crate::activity::{Activity, Rejection};
@@ -30,11 +31,11 @@ pub struct Tracker {
     /// The broker assigns the keys, so a client cannot make them collide.
     connections: HashMap<u64, Connection, FixedState>,
     /// The clients, by a number that increases.
-    clients: BTreeMap<u64, Box<Snapshot>>,
-    numbers: BTreeMap<Arc<Names>, u64>,
+    clients: OrdMap<u64, Box<Snapshot>>,
+    numbers: OrdMap<Arc<Names>, u64>,
     next_number: u64,
     /// The clients without connections, in the order in which they are forgotten.
-    departed: BTreeSet<(bool, i64, u64)>,
+    departed: OrdSet<(bool, i64, u64)>,
     /// The last activity of a forgotten client that had used a topic.
     forgotten_ms: i64,
     /// When a client last found no room.
@@ -91,10 +92,10 @@ impl Tracker {
             max_bytes,
             used_bytes: 0,
             connections: HashMap::default(),
-            clients: BTreeMap::new(),
-            numbers: BTreeMap::new(),
+            clients: OrdMap::new(),
+            numbers: OrdMap::new(),
             next_number: 0,
-            departed: BTreeSet::new(),
+            departed: OrdSet::new(),
             forgotten_ms: 0,
             full_ms: None,
         }

@@ -4,7 +4,6 @@
 //! The monitor is a Kafka client of all brokers, including its own node. [`ottla_lag`] decides what to send. This
 //! module adds the connections, the timer and a rate limit.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
@@ -13,6 +12,7 @@ use std::time::{Duration, Instant};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use ottla_client::admin::MemberDescription;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::NodeConfig;
 use ottla_extension::activity::{Fetching, LAG_CLIENT_ID};
 use ottla_extension::problem::{NodeProblem, StuckProblem};
@@ -50,7 +50,7 @@ const MAX_STUCK_PARTITIONS: usize = 1000;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Coordinated {
     /// The last periodic measurement of each.
-    pub(crate) groups: BTreeMap<Arc<str>, GroupLag>,
+    pub(crate) groups: OrdMap<Arc<str>, GroupLag>,
     /// The number of others that the coordinator has selected, but that exceed the monitor's memory.
     pub(crate) over_budget: usize,
 }
@@ -240,13 +240,13 @@ impl LagMonitor {
             }
         };
         let measurement = self.measure_with(start).await;
-        let own = BTreeSet::from_iter(self.driver.monitored_groups().into_ids());
+        let own = OrdSet::from_iter(self.driver.monitored_groups().into_ids());
         let groups = self.add_time_lag(measurement.select(|id| own.contains(id))).await.groups;
 
         let mut coordinated = self.coordinated.lock();
         if !measurement.is_partial() {
             let over_budget = if measurement.is_over_budget { own.len().saturating_sub(groups.len()) } else { 0 };
-            *coordinated = Arc::new(Coordinated { groups: BTreeMap::new(), over_budget });
+            *coordinated = Arc::new(Coordinated { groups: OrdMap::new(), over_budget });
         }
 
         Arc::make_mut(&mut coordinated).groups.extend(groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)));
@@ -280,7 +280,7 @@ impl LagMonitor {
 
     /// Runs a collection on connections of its own.
     async fn collect(&self, collector: &mut Collector, mut collection: Collection) -> Measurement {
-        let mut idle = BTreeMap::new();
+        let mut idle = OrdMap::new();
         let mut in_flight = FuturesUnordered::new();
         loop {
             let now = self.driver.now();

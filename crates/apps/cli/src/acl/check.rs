@@ -1,6 +1,5 @@
 //! `ottla acl check`: evaluates the ACLs as a broker would, and explains the decision.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use clap::Args;
@@ -11,6 +10,7 @@ use ottla_access::acl::{
 };
 use ottla_client::ErrorCode;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_collections::OrdSet;
 use ottla_config::broker;
 use ottla_operations::access::{confirm_access_command, is_access_on_hold};
 use ottla_operations::acls::{command, parse_principal, spelling};
@@ -242,7 +242,7 @@ fn report(verdicts: &[Verdict]) -> Report {
 
 /// Drops repeated lines, and keeps the order.
 fn distinct<'a>(lines: impl IntoIterator<Item = &'a String>) -> Vec<&'a str> {
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     lines.into_iter().map(String::as_str).filter(|line| seen.insert(*line)).collect()
 }
 

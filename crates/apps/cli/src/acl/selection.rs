@@ -1,10 +1,9 @@
 //! The flags that name resources and operations.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
+use ottla_collections::OrdSet;
 use ottla_operations::acls::spelling;
 
 use crate::error::{Error, Result};
@@ -62,7 +61,7 @@ impl Operations {
     ///
     /// # Errors
     /// Fails if a resource or an operation is missing, or if an operation does not apply to a resource's type.
-    pub(super) fn on<'a>(&self, resources: &'a Resources) -> Result<BTreeSet<(ResourceType, &'a str, Operation)>> {
+    pub(super) fn on<'a>(&self, resources: &'a Resources) -> Result<OrdSet<(ResourceType, &'a str, Operation)>> {
         if self.is_empty() {
             return Err(Error::usage("name the operations").hint("add --operation, --producer or --consumer"));
         }
@@ -74,7 +73,7 @@ impl Operations {
             return Err(Error::usage("--producer needs --topic"));
         }
 
-        let mut pairs = BTreeSet::new();
+        let mut pairs = OrdSet::new();
         for (kind, name) in resources.all() {
             pairs.extend(self.of(kind)?.into_iter().map(|operation| (kind, name, operation)));
         }

@@ -1,10 +1,10 @@
 //! `ottla bench consume`.
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerEvent, TopicPartition};
+use ottla_collections::OrdSet;
 
 use super::Bench;
 use super::measurement::Measurement;
@@ -35,7 +35,7 @@ pub(super) async fn connect(bench: &Bench<'_>, start: AutoOffsetReset) -> Result
 /// Reads until it has received `records` records or reached the end of every partition.
 pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measurement> {
     let (mut consumer, partitions) = connect(bench, AutoOffsetReset::Earliest).await?;
-    let mut unfinished = BTreeSet::from_iter(partitions);
+    let mut unfinished = OrdSet::from_iter(partitions);
     let progress = bench.cx.progress("Consuming", None);
 
     let mut measurement = Measurement::new("consume");

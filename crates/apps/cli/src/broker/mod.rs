@@ -4,9 +4,8 @@ mod log_dirs;
 mod maintenance;
 mod remove;
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
+use ottla_collections::OrdSet;
 use ottla_operations::brokers::{self, BrokerCondition, BrokerSummary, Restriction};
 use ottla_operations::changes::Cordon;
 use ottla_operations::log_dirs::ALL_LOG_DIRS;
@@ -105,7 +104,7 @@ async fn drain(DrainArgs { brokers, execution }: DrainArgs, cx: &Context) -> Res
 /// Fails if the brokers have replicas that `plan` does not cover. Otherwise, a script that trusts the exit code could
 /// remove brokers that still host replicas.
 async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Result<()> {
-    let planned: BTreeSet<_> = plan.moves.iter().map(|it| (&it.topic, it.partition)).collect();
+    let planned: OrdSet<_> = plan.moves.iter().map(|it| (&it.topic, it.partition)).collect();
     let mut new = Vec::new();
     for topic in cx.admin().await?.metadata_with_hidden_topics().await?.topics {
         let hosted = topic.partitions.iter().filter(|it| it.replicas.iter().any(|id| brokers.contains(&id.get())));

@@ -1,8 +1,7 @@
 //! `ottla cluster events`.
 
-use std::collections::BTreeMap;
-
 use clap::Args;
+use ottla_collections::OrdMap;
 use ottla_operations::activity::{self, EventQuery, Id, Incident, Level, TimelineEvent};
 
 use crate::context::Context;
@@ -97,7 +96,7 @@ async fn report(cx: &Context, query: &EventQuery, with_causes: bool) -> Result<R
 }
 
 fn event_rows(incident: &Incident) -> Vec<[Cell; 4]> {
-    let by_id: BTreeMap<&str, &TimelineEvent> = incident.events.iter().map(|it| (&*it.id, it)).collect();
+    let by_id: OrdMap<&str, &TimelineEvent> = incident.events.iter().map(|it| (&*it.id, it)).collect();
     let mut rows = Vec::new();
     for event in &incident.events {
         let mut text = format!("  {}", event.text);

@@ -1,10 +1,9 @@
 //! `ottla config set` and `unset`.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use clap::Args;
 use futures_util::future::join;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::Cost;
 use ottla_extension::access::ACCESS_HOLD;
 use ottla_operations::changes::ConfigEdit;
@@ -89,7 +88,7 @@ async fn appended(
     let keys = Vec::from_iter(settings.iter().map(|(key, _)| key.clone()));
     let entries = describe(cx, &cx.admin().await?, resource, &keys).await?;
 
-    let mut lists = BTreeMap::new();
+    let mut lists = OrdMap::new();
     for (key, added) in &settings {
         let entry = find_entry(&entries, key, resource)?;
         if entry.is_sensitive || entry.type_name.is_some_and(|name| name != "list") {
@@ -119,7 +118,7 @@ pub(super) async fn unset(args: UnsetArgs, cx: &Context) -> Result<()> {
 async fn apply(
     cx: &Context,
     resource: &ConfigResource,
-    values: BTreeMap<String, Option<String>>,
+    values: OrdMap<String, Option<String>>,
     options: Options,
 ) -> Result<()> {
     let keys: Vec<_> = values.keys().cloned().collect();
@@ -181,7 +180,7 @@ async fn apply(
 
 fn question(resource: &ConfigResource, changes: &[ConfigChange]) -> String {
     let costs = changes.iter().map(ConfigChange::cost).filter(|cost| *cost != Cost::Nothing);
-    let names = Vec::from_iter(BTreeSet::from_iter(costs.map(Cost::name)));
+    let names = Vec::from_iter(OrdSet::from_iter(costs.map(Cost::name)));
 
     if names.is_empty() {
         format!("Change the configs of {resource}?")

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_access::SecurityProtocol;
+use ottla_collections::OrdMap;
 use ottla_input::providers::{self, Undeclared};
 
 use super::bootstrap::Bootstrap;
@@ -69,7 +70,7 @@ impl Merged {
     /// Adds the properties of `source` that no `later` source overrides.
     fn add(&mut self, source: &Source, later: &[Source], declarations: &BTreeMap<String, String>) -> Result<()> {
         let origin = &source.origin;
-        let own: BTreeMap<_, _> = source.properties.iter().cloned().collect();
+        let own: OrdMap<_, _> = source.properties.iter().cloned().collect();
         let is_overridden = |key: &str| later.iter().any(|source| source.sets(key));
 
         let mut unknown_keys = Vec::new();

@@ -3,10 +3,9 @@
 //! Java's clients ignore such properties, so applications keep their own in the same file. But if the name was meant to
 //! secure the connection or to choose the cluster, a command would silently use plaintext or another cluster.
 
-use std::collections::BTreeSet;
-
 use ottla_client::transport::Connector;
 use ottla_client::{ConsumerConfig, ProducerConfig};
+use ottla_collections::OrdSet;
 
 use super::standard::{BOOTSTRAP_SERVERS, REGISTRY_KEYS, REGISTRY_URL, SECURITY_PROTOCOL};
 use crate::error::{Error, Result};
@@ -22,7 +21,7 @@ const DECISIVE: [(&str, &[&str]); 3] = [
 pub(super) fn error(key: &str) -> Error {
     let producer = ProducerConfig::default().entries();
     let consumer = ConsumerConfig::default().entries();
-    let known: BTreeSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
+    let known: OrdSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
     Error::usage(format!("unknown property \"{}\"", key.escape_default()))
         .suggest(key, known.into_iter().chain(REGISTRY_KEYS).chain([SECURITY_PROTOCOL]))
 }

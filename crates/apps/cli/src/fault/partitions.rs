@@ -1,10 +1,10 @@
 //! The actions on partitions.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ottla_client::admin::{Election, OffsetSpec, Results};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Target, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::messages::DescribeClusterRequest;
 
@@ -114,7 +114,7 @@ pub(super) async fn list_offsets(
     admin: &Admin,
     partitions: &[TopicPartition],
     spec: OffsetSpec,
-) -> Result<BTreeMap<TopicPartition, Offset>> {
+) -> Result<OrdMap<TopicPartition, Offset>> {
     let listed = admin.list_offsets(partitions.iter().map(|it| (it.clone(), spec)), IsolationLevel::ReadUncommitted);
     listed.await.into_iter().map(|(partition, offset)| Ok((partition, offset?.unwrap_or(Offset::ZERO)))).collect()
 }

@@ -1,11 +1,11 @@
 //! The part of a reset that removes the records, while the application's clients stay open (ADR 0027).
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::admin::{ConfigResource, ConfigSource, OffsetSpec, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Offset, Timestamp, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_config::topic;
 use ottla_operations::contents::Contents;
 use ottla_operations::topics::is_reserved;
@@ -67,8 +67,8 @@ async fn despite_deletions<F: Future<Output = Result<()>>>(step: impl Fn() -> F)
 }
 
 /// Returns the topics whose records a reset removes, by name.
-async fn application_topics(admin: &Admin, contents: &Contents) -> Result<BTreeMap<String, TopicDescription>> {
-    let mut topics = BTreeMap::new();
+async fn application_topics(admin: &Admin, contents: &Contents) -> Result<OrdMap<String, TopicDescription>> {
+    let mut topics = OrdMap::new();
     for topic in admin.metadata().await?.topics {
         if contents.declares(&topic.name) || !holds_state(&topic) {
             topics.insert(topic.name.to_string(), topic);
@@ -170,8 +170,8 @@ async fn rewind_groups(admin: &Admin, contents: &Contents) -> Result<()> {
     Ok(())
 }
 
-async fn delete(admin: &Admin, ends: BTreeMap<TopicPartition, Offset>) -> Result<()> {
-    let mut compacted = BTreeMap::<_, Vec<_>>::new();
+async fn delete(admin: &Admin, ends: OrdMap<TopicPartition, Offset>) -> Result<()> {
+    let mut compacted = OrdMap::<_, Vec<_>>::new();
     for (partition, result) in admin.delete_records(ends.clone()).await {
         match result {
             Ok(_) => {}

@@ -1,6 +1,6 @@
 //! The states of a group that a test can wait for. Each is both a command and a body of `POST /wait`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use clap::Subcommand;
 use futures_util::FutureExt as _;
 use ottla_client::admin::{GroupDescription, GroupType, MemberDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_collections::OrdSet;
 use ottla_operations::records::next_record_offset;
 use ottla_protocol::ids::TopicId;
 use serde::{Deserialize, Serialize};
@@ -184,7 +185,7 @@ impl Snapshot<'_> {
     async fn check_caught_up(&self, topic: Option<&str>) -> Result<String> {
         let Self { admin, id, group, .. } = self;
         let topics = match topic {
-            Some(topic) => BTreeSet::from([topic]),
+            Some(topic) => OrdSet::from([topic]),
             None if group.members.is_empty() => self.offsets.keys().map(|it| &*it.topic).collect(),
             None => self.subscription(),
         };
@@ -207,7 +208,7 @@ impl Snapshot<'_> {
 
     /// Returns the offsets of each partition that the group has yet to commit, and whether they start at its committed
     /// offset. If that is missing or out of range, they are the whole log.
-    async fn remaining(&self, topics: &BTreeSet<&str>) -> Result<Vec<(TopicPartition, Range<Offset>, bool)>> {
+    async fn remaining(&self, topics: &OrdSet<&str>) -> Result<Vec<(TopicPartition, Range<Offset>, bool)>> {
         let partitions = self.partitions(topics)?;
         let starts = list_offsets(self.admin, &partitions, OffsetSpec::Earliest).await?;
 
@@ -228,8 +229,8 @@ impl Snapshot<'_> {
     }
 
     /// Includes the assigned topics, because a subscription by pattern names none.
-    fn subscription(&self) -> BTreeSet<&str> {
-        let mut topics = BTreeSet::new();
+    fn subscription(&self) -> OrdSet<&str> {
+        let mut topics = OrdSet::new();
         for member in &self.group.members {
             topics.extend(member.subscription.iter().map(|topic| &**topic));
             topics.extend(member.assignment.iter().flatten().map(|it| &*it.topic));
@@ -238,7 +239,7 @@ impl Snapshot<'_> {
     }
 
     /// Fails if there are none, because a wait must not succeed on a misspelled name.
-    fn partitions(&self, topics: &BTreeSet<&str>) -> Result<Vec<TopicPartition>> {
+    fn partitions(&self, topics: &OrdSet<&str>) -> Result<Vec<TopicPartition>> {
         let existing = topics.iter().filter_map(|topic| self.metadata.topic(topic));
         let partitions = Vec::from_iter(existing.flat_map(|topic| topic.topic_partitions()));
         match topics.first() {

@@ -1,10 +1,9 @@
 //! `ottla group delete-offsets`.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
 use ottla_client::admin::GroupType;
 use ottla_client::{ErrorCode, Offset};
+use ottla_collections::OrdSet;
 use ottla_operations::changes::OffsetDeletion;
 use ottla_operations::groups;
 use serde_json::json;
@@ -42,7 +41,7 @@ pub(super) async fn run(args: DeleteOffsetsArgs, cx: &Context) -> Result<()> {
         require_empty(id, &group)?;
     }
 
-    let topics = BTreeSet::from_iter(args.topics.iter().map(String::as_str));
+    let topics = OrdSet::from_iter(args.topics.iter().map(String::as_str));
     let mut subscribed = group.members.iter().flat_map(|member| &member.subscription);
     if let Some(topic) = subscribed.find(|topic| topics.contains(&***topic)) {
         return Err(Error::new(Exit::Conflict, format!("group \"{id}\" subscribes to {topic}"))

@@ -7,11 +7,10 @@ mod json;
 mod lag;
 mod seek;
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
 use ottla_client::ErrorCode;
 use ottla_client::admin::GroupDescription;
+use ottla_collections::OrdSet;
 use ottla_health::own::OwnGroup;
 use ottla_operations::changes::GroupDeletion;
 use ottla_operations::groups;
@@ -113,7 +112,7 @@ const fn no_groups(is_complete: bool) -> &'static str {
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let mut admin = cx.admin().await?;
-    let ids = BTreeSet::from_iter(args.groups);
+    let ids = OrdSet::from_iter(args.groups);
     let mut types = Vec::new();
     for (id, group) in groups::describe_each(&admin, ids.clone()).await? {
         match group {
@@ -124,7 +123,7 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
 
     let plan = GroupDeletion::plan(&admin, types).await;
     let topics = plan.offsets.iter().map(|(id, offsets)| {
-        (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.partitions().map(|it| &*it.topic))))
+        (id, offsets.as_ref().ok().map(|offsets| OrdSet::from_iter(offsets.partitions().map(|it| &*it.topic))))
     });
     let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
     let table = Table::new(["GROUP", "TOPICS"], topics.map(|(id, topics)| [id.into(), topics.map(Cell::list).into()]));

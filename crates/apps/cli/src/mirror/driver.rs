@@ -1,13 +1,13 @@
 //! Runs the logic of a mirror on tokio, with admin clients.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_client::admin::AdminCalls;
 use ottla_client::{Admin, ErrorCode};
+use ottla_collections::OrdSet;
 use ottla_mirror::{Endpoint, Environment, Event, Now, Phase, Problem, Side, Status};
 use ottla_protocol::ids::Timestamp;
 
@@ -30,7 +30,7 @@ pub(super) struct Driver<'a> {
     last_note: RefCell<Option<(String, Instant)>>,
     problems: RefCell<Vec<Problem>>,
     /// The topics about whose retention the user has been warned.
-    overtaken: RefCell<BTreeSet<Arc<str>>>,
+    overtaken: RefCell<OrdSet<Arc<str>>>,
     pub(super) schema_problem: RefCell<Option<String>>,
 }
 

@@ -1,11 +1,11 @@
 //! `ottla mirror verify`.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use clap::Args;
 use ottla_client::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_mirror::{Comparison, Difference, Phase};
 use ottla_operations::registry::{Field, ImportPlan, Unresolved, UsedSchemas};
 use ottla_operations::text::{abbreviate, plural};
@@ -172,8 +172,8 @@ fn remedy<'a>(is_promoted: bool, mut comparisons: impl Iterator<Item = &'a Compa
     }
 }
 
-fn by_topic(comparisons: BTreeMap<TopicPartition, Comparison>, unresolved: &[Unresolved]) -> Vec<TopicComparison> {
-    let mut topics = BTreeMap::new();
+fn by_topic(comparisons: OrdMap<TopicPartition, Comparison>, unresolved: &[Unresolved]) -> Vec<TopicComparison> {
+    let mut topics = OrdMap::new();
     for (partition, comparison) in comparisons {
         let new = || TopicComparison { topic: Arc::clone(&partition.topic), ..TopicComparison::default() };
         let sums = topics.entry(Arc::clone(&partition.topic)).or_insert_with(new);

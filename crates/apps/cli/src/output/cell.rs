@@ -1,11 +1,11 @@
 //! One value in a table.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anstyle::Style;
+use ottla_collections::OrdMap;
 
 use crate::terminal::{BAD, GOOD, WARNING, printable};
 use crate::units::{format_bytes, format_count, format_duration, now_ms};
@@ -73,7 +73,7 @@ impl Cell {
     }
 
     /// The partitions of several topics: `orders:0,1 refunds:2`.
-    pub(crate) fn partitions(topics: &BTreeMap<Arc<str>, Vec<i32>>) -> Self {
+    pub(crate) fn partitions(topics: &OrdMap<Arc<str>, Vec<i32>>) -> Self {
         let topics = topics.iter().map(|(topic, indexes)| format!("{topic}:{}", Self::list(indexes).raw));
         topics.collect::<Vec<_>>().join(" ").into()
     }

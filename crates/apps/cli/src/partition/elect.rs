@@ -1,9 +1,8 @@
 //! `ottla partition elect`.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
 use ottla_client::admin::Election;
+use ottla_collections::OrdSet;
 use ottla_operations::Listing;
 use ottla_operations::changes::Elections;
 use ottla_operations::elections;
@@ -39,7 +38,7 @@ pub(super) async fn run(args: ElectArgs, cx: &Context) -> Result<()> {
     let mut admin = cx.admin().await?;
     let selected = match &args.topic {
         Some(name) => {
-            Some(BTreeSet::from_iter(topic::select(&topic::find_with_hidden(cx, name).await?, &args.partitions)?))
+            Some(OrdSet::from_iter(topic::select(&topic::find_with_hidden(cx, name).await?, &args.partitions)?))
         }
         None => None,
     };

@@ -4,10 +4,9 @@ mod elect;
 mod execution;
 pub(crate) mod throttle;
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
 use ottla_client::TopicPartition;
+use ottla_collections::OrdSet;
 use ottla_operations::changes::MoveCancellation;
 use ottla_operations::reassign::{Layout, Move, MoveStatus, Plan, PlanError};
 use ottla_operations::shell;
@@ -248,7 +247,7 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
     }
 
     let mut partitions = Vec::new();
-    for name in BTreeSet::from_iter(topics) {
+    for name in OrdSet::from_iter(topics) {
         partitions.extend(topic::find_with_hidden(cx, name).await?.topic_partitions());
     }
     Ok(Some(partitions))

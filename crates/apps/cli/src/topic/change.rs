@@ -1,10 +1,9 @@
 //! `ottla topic create`, `delete` and `add-partitions`.
 
-use std::collections::BTreeSet;
-
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
+use ottla_collections::OrdSet;
 use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_operations::changes::{PartitionAddition, TopicCreation, TopicDeletion};
 use ottla_operations::hold;
@@ -143,7 +142,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let mut visible = Vec::new();
     let mut found = Vec::new();
     let mut hidden = Vec::new();
-    for name in BTreeSet::from_iter(&args.topics) {
+    for name in OrdSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
             Ok(topic) => visible.push(topic),
             Err(error) if error.exit() == Exit::NotFound => match describe_unfinished(cx, name).await? {

@@ -1,12 +1,12 @@
 //! `ottla topic list`.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use clap::{Args, ValueEnum};
 use futures_util::future::join3;
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_operations::Listing;
 use ottla_operations::topic_usage::{LastWrite, LastWrites};
 use ottla_operations::topics::{self, Conditions, TopicSummary, is_reserved};
@@ -83,7 +83,7 @@ async fn report(args: &ListArgs, cx: &Context) -> Result<Report> {
     )
     .await;
 
-    let size_by_partition = BTreeMap::from_iter(sizes.items);
+    let size_by_partition = OrdMap::from_iter(sizes.items);
     let mut rows = Vec::new();
     for topic in &metadata.topics {
         let last_write = writes.of(topic);

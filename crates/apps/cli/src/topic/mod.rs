@@ -7,11 +7,10 @@ mod list;
 mod trace;
 mod trim;
 
-use std::collections::BTreeSet;
-
 use clap::{Args, Subcommand};
 use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, ErrorCode, PartitionId, TopicPartition};
+use ottla_collections::OrdSet;
 use ottla_operations::failure;
 
 use crate::context::Context;
@@ -100,7 +99,7 @@ pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<To
         return Err(error.why(format!("it has {}, numbered from 0", plural(topic.partitions.len(), "partition"))));
     }
 
-    let indexes = BTreeSet::from_iter(indexes);
+    let indexes = OrdSet::from_iter(indexes);
     Ok(topic.topic_partitions().filter(|it| indexes.is_empty() || indexes.contains(&it.partition.get())).collect())
 }
 

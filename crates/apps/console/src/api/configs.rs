@@ -1,9 +1,8 @@
 //! The configs of topics and brokers.
 
-use std::collections::BTreeMap;
-
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_collections::OrdMap;
 use ottla_config::Cost;
 use ottla_config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS};
 use ottla_operations::changes::ConfigEdit;
@@ -135,7 +134,7 @@ struct AlterConfigs {
     #[serde(flatten)]
     resource: Resource,
     /// The new values. Null removes an override. Times and sizes accept units, such as `7d` and `1GiB`.
-    changes: BTreeMap<String, Option<String>>,
+    changes: OrdMap<String, Option<String>>,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]

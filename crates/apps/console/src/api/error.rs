@@ -1,6 +1,5 @@
 //! The API's errors.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use axum::http::StatusCode;
@@ -186,7 +185,10 @@ impl From<failure::Error> for ApiError {
 }
 
 /// Succeeds if a change has succeeded for every item. Otherwise returns the first error.
-pub(super) fn all_succeeded<K: fmt::Display, T, E: Into<ApiError>>(results: BTreeMap<K, Result<T, E>>) -> Result<()> {
+pub(super) fn all_succeeded<K: fmt::Display, T, E: Into<ApiError>>(
+    results: impl IntoIterator<Item = (K, Result<T, E>)>,
+) -> Result<()> {
+    let results = Vec::from_iter(results);
     let total = results.len();
     let (items, errors): (Vec<_>, Vec<_>) =
         results.into_iter().filter_map(|(item, it)| Some((item, it.err()?))).unzip();

@@ -1,10 +1,9 @@
 //! The health of the cluster.
 
-use std::collections::BTreeSet;
-
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_client::{NodeId, TopicPartition};
+use ottla_collections::OrdSet;
 use ottla_health::{Health, Kind, Outage, Subject, rules};
 use ottla_operations::Listing;
 use ottla_operations::backup::BackupStatus;
@@ -158,12 +157,12 @@ fn shorten(health: &mut Health) {
 }
 
 /// The metadata alone cannot distinguish a lagging replica from one that a reassignment is still adding.
-fn under_replicated(health: &Health) -> BTreeSet<TopicPartition> {
+fn under_replicated(health: &Health) -> OrdSet<TopicPartition> {
     let problems = health.all().filter(|problem| problem.kind == Kind::UnderReplicated);
     problems.flat_map(|problem| &problem.subjects).filter_map(Subject::topic_partition).collect()
 }
 
-fn affected(metadata: &Metadata, outage: &Outage, lagging: &BTreeSet<TopicPartition>) -> Vec<AffectedPartition> {
+fn affected(metadata: &Metadata, outage: &Outage, lagging: &OrdSet<TopicPartition>) -> Vec<AffectedPartition> {
     let ids = |nodes: &[NodeId]| nodes.iter().map(|node| node.get()).collect();
 
     let mut affected = Vec::new();

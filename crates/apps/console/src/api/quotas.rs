@@ -1,8 +1,7 @@
 //! Client quotas (KIP-546), as in `ottla quota`.
 
-use std::collections::BTreeMap;
-
 use ottla_access::quota::{QuotaEntity, QuotaKey};
+use ottla_collections::OrdMap;
 use ottla_operations::changes::QuotaEdit;
 use ottla_operations::plan::Approved;
 use ottla_operations::quotas::{flag, parse_key, parse_limit};
@@ -23,7 +22,7 @@ pub(super) fn routes(routes: &mut Routes) {
 /// The names of whom a quota limits, by type: `user`, `client-id` or both, or `ip`. Null stands for the default.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "QuotaEntity")]
-struct Entity(BTreeMap<String, Option<String>>);
+struct Entity(OrdMap<String, Option<String>>);
 
 #[derive(Serialize, JsonSchema)]
 struct Quota {

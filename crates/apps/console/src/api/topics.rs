@@ -7,6 +7,7 @@ use futures_util::future::join;
 use ottla_access::acl::Operation;
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_health::Problem;
 use ottla_operations::Listing;
 use ottla_operations::changes::{self, PartitionAddition, TopicCreation};
@@ -92,7 +93,7 @@ async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     let metadata = metadata?;
     let conditions = Conditions::read(user.admin(), forwarder(&user), &metadata).await;
 
-    let by_partition = BTreeMap::from_iter(sizes.items);
+    let by_partition = OrdMap::from_iter(sizes.items);
     let row = |topic: &TopicDescription| TopicRow {
         summary: conditions.summarize(topic),
         size_bytes: topics::total_size(topic, &by_partition),

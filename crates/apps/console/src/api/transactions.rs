@@ -1,10 +1,10 @@
 //! Transactions, as their coordinators and as partition leaders see them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::try_join;
 use ottla_client::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_operations::changes::{HangingAbort, TransactionAbort};
 use ottla_operations::plan::Approved;
 use ottla_operations::{abort, transactions};
@@ -33,7 +33,7 @@ struct Transaction {
     /// Null if it is not open.
     open_ms: Option<u64>,
     /// The partitions that still need a marker, by topic.
-    partitions: BTreeMap<Arc<str>, Vec<i32>>,
+    partitions: OrdMap<Arc<str>, Vec<i32>>,
 }
 
 /// A transaction that holds back the last stable offset of a partition.
@@ -99,7 +99,7 @@ struct Abort {
 impl Change for Abort {
     type Plan = TransactionAbort;
     /// The partitions of the transaction, by topic.
-    type Output = BTreeMap<Arc<str>, Vec<i32>>;
+    type Output = OrdMap<Arc<str>, Vec<i32>>;
 
     fn examples() -> Vec<Value> {
         vec![json!({ "transactional_id": "checkout-1" })]

@@ -1,9 +1,9 @@
 //! Converts the lag monitor's groups to the JSON types that the explorer page reads.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client::admin::MemberDescription;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_explorer::contract::{BlockingTransaction, Group, GroupOffset, Member, MemberState};
 use ottla_lag::{GroupLag, PartitionLag, TransactionStatus};
 use ottla_protocol::ids::{NodeId, Offset};
@@ -23,14 +23,14 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
 
     let mut omitted = all.len().saturating_sub(MAX_GROUPS);
     let mut rows_left = MAX_GROUP_ROWS;
-    let requested: BTreeSet<_> =
+    let requested: OrdSet<_> =
         snapshot.metadata.topics.iter().filter(|it| it.is_requested).map(|it| it.topic.id).collect();
     let mut candidates: Vec<_> = all.iter().collect();
     candidates.sort_by_cached_key(|lag| !lag.partitions.iter().any(|it| requested.contains(&it.topic_id)));
 
     for lag in candidates.into_iter().take(MAX_GROUPS) {
         let subscribed = lag.group.members.iter().flat_map(|member| &member.subscription);
-        let consumed: BTreeSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();
+        let consumed: OrdSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();
         let topics: Vec<_> =
             snapshot.metadata.topics.iter().filter(|shown| consumed.contains(&shown.topic.name)).collect();
         let rows: usize = topics.iter().map(|shown| shown.partitions().count() + lag.group.members.len()).sum();
@@ -53,11 +53,11 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
     let group = &lag.group;
     let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, &topic.topic.name)).collect();
     let of_topic = lag.partitions.iter().filter(|lag| lag.topic_id == topic.topic.id);
-    let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
+    let lags: OrdMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
 
     // The drawing has one owner per partition, so it shows only the first of the members that share one.
     let owners =
-        BTreeMap::from_iter(members.iter().rev().flat_map(|member| member.assigned.iter().map(|id| (*id, &member.id))));
+        OrdMap::from_iter(members.iter().rev().flat_map(|member| member.assigned.iter().map(|id| (*id, &member.id))));
     let offsets = topic.partitions().map(|(id, _)| GroupOffset {
         owner: owners.get(&id.get()).map(|owner| (*owner).clone()),
         ..offset(id.get(), lags.get(&id).copied())

@@ -1,9 +1,9 @@
 //! A size-limited copy of the node's metadata image.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::replication::MinInsyncReplicas;
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
 use ottla_engine::metadata::{
@@ -21,7 +21,7 @@ const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STAT
 
 #[derive(Debug, Default)]
 pub(super) struct Metadata {
-    pub(super) brokers: BTreeMap<NodeId, Broker>,
+    pub(super) brokers: OrdMap<NodeId, Broker>,
     /// The quorum epoch of the last metadata record.
     pub(super) epoch: i32,
     /// In name order, without internal topics. Requested topics are the last to be omitted, after unhealthy ones.
@@ -52,7 +52,7 @@ pub(super) struct Health {
 }
 
 impl Metadata {
-    pub(super) async fn read(node: &NodeView, requested: &BTreeSet<&str>) -> Self {
+    pub(super) async fn read(node: &NodeView, requested: &OrdSet<&str>) -> Self {
         let mut metadata = node.with_image(|image| Self {
             brokers: image.brokers.clone().into_iter().collect(),
             epoch: image.epoch,

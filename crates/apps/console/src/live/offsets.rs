@@ -1,10 +1,10 @@
 //! Fetches partition offsets from their leaders with ListOffsets.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use ottla_client::TopicPartition;
 use ottla_client::requests::{list_offsets, listed_offsets};
+use ottla_collections::OrdMap;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
@@ -16,7 +16,7 @@ use super::metadata::Metadata;
 const MAX_RATE_WINDOW: Duration = Duration::from_secs(15);
 
 /// A map keyed by topic id and partition index.
-pub(super) type PerPartition<T> = BTreeMap<(TopicId, i32), T>;
+pub(super) type PerPartition<T> = OrdMap<(TopicId, i32), T>;
 
 /// A partition's offsets, as reported by its leader.
 #[derive(Debug, Clone, Copy)]
@@ -82,7 +82,7 @@ async fn list(
     partitions: &[TopicPartition],
     replica_id: i32,
     spec: OffsetSpec,
-) -> Result<BTreeMap<TopicPartition, i64>, PeerError> {
+) -> Result<OrdMap<TopicPartition, i64>, PeerError> {
     let request = list_offsets(partitions.iter().map(|it| (it, None, spec)), IsolationLevel::ReadUncommitted);
     let request = ListOffsetsRequest { replica_id, ..request }.into();
     let ResponseBody::ListOffsets(response) = connection.send_request(&request).await? else {

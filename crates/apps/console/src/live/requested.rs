@@ -1,8 +1,8 @@
 //! The topics that viewers have requested. All viewers share one snapshot, which includes these topics first.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::topic_name;
 
 const MAX_TOPICS: usize = 100;
@@ -12,7 +12,7 @@ const RETENTION: Duration = Duration::from_secs(10);
 
 /// The time of the latest request for each topic.
 #[derive(Debug, Default)]
-pub(super) struct RequestedTopics(BTreeMap<String, Instant>);
+pub(super) struct RequestedTopics(OrdMap<String, Instant>);
 
 impl RequestedTopics {
     /// Adds comma-separated names as far as the limits allow, and removes the expired ones.
@@ -26,7 +26,7 @@ impl RequestedTopics {
         }
     }
 
-    pub(super) fn names(&self) -> BTreeSet<&str> {
+    pub(super) fn names(&self) -> OrdSet<&str> {
         self.0.keys().map(String::as_str).collect()
     }
 }
@@ -45,6 +45,6 @@ mod tests {
         assert_eq!(requested.names().len(), MAX_TOPICS);
         requested.update("b0", start + RETENTION / 2);
         requested.update("", start + RETENTION);
-        assert_eq!(requested.names(), BTreeSet::from(["b0"]));
+        assert_eq!(requested.names(), OrdSet::from(["b0"]));
     }
 }

@@ -1,9 +1,9 @@
 //! Collects a snapshot of the cluster. All brokers are queried concurrently, and those that time out are skipped.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_collections::OrdSet;
 use ottla_engine::peer::Endpoint;
 use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_lag::Measurement;
@@ -25,7 +25,7 @@ pub(super) struct ClusterSnapshot {
     pub(super) metadata: Arc<Metadata>,
     pub(super) quorum: Quorum,
     /// The brokers that accepted a connection.
-    pub(super) reachable: BTreeSet<NodeId>,
+    pub(super) reachable: OrdSet<NodeId>,
     pub(super) offsets: PerPartition<Offsets>,
     /// The lag monitor's measurement. `None` only in the default value, before a snapshot has been collected.
     pub(super) lag: Option<Arc<Measurement>>,
@@ -47,7 +47,7 @@ struct BrokerStatus {
 
 impl ClusterSnapshot {
     /// Queries the cluster. If a leader does not respond, its offsets from `previous` are kept and marked as stale.
-    pub(super) async fn collect(node: &NodeView, requested: &BTreeSet<&str>, previous: Self) -> Self {
+    pub(super) async fn collect(node: &NodeView, requested: &OrdSet<&str>, previous: Self) -> Self {
         let metadata = Arc::new(Metadata::read(node, requested).await);
         let endpoints =
             metadata.brokers.iter().filter_map(|(&id, broker)| Some((id, node.endpoints.for_broker(id, broker)?)));

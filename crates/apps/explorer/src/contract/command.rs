@@ -1,7 +1,6 @@
 //! The commands that act on a simulation.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
@@ -35,8 +34,8 @@ pub enum Command {
         #[cfg_attr(test, schemars(extend("x-null-differs" = true)))]
         value: Option<Option<Name>>,
         /// At most four headers.
-        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        headers: BTreeMap<Name, Name>,
+        #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+        headers: OrdMap<Name, Name>,
         #[serde(default = "one")]
         count: u32,
         #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,7 +1,6 @@
 //! What a consumer group computes from the records that it processes.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use serde::Serialize;
 
 use super::id::{Name, Rec};
@@ -25,10 +24,10 @@ pub struct GroupResult {
     pub has_aborted_records: bool,
     /// The records that the group has processed.
     #[serde(skip)]
-    pub processed: BTreeSet<Rec>,
+    pub processed: OrdSet<Rec>,
     /// The original records that the correct result includes.
     #[serde(skip)]
-    pub counted: BTreeSet<Rec>,
+    pub counted: OrdSet<Rec>,
 }
 
 /// The result for one key.

@@ -1,7 +1,6 @@
 //! The format of a scenario file: a cluster spec with steps, expectations and variants.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -147,7 +146,7 @@ pub struct Variant {
     /// The spec fields to override. Each key is a JSON pointer (RFC 6901) to a field, and each value replaces that
     /// field's value.
     #[serde(default)]
-    pub set: BTreeMap<String, Value>,
+    pub set: OrdMap<String, Value>,
 }
 
 impl Spec {

@@ -1,8 +1,8 @@
 //! The state of a simulated or live cluster at one point in time.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use serde::{Deserialize, Serialize};
 
 use super::command::ActiveFault;
@@ -151,7 +151,7 @@ pub struct Partition {
     pub former_replicas: Vec<Replica>,
     /// The records of aborted transactions.
     #[serde(skip)]
-    pub aborted: BTreeSet<Rec>,
+    pub aborted: OrdSet<Rec>,
     /// The last 12 records that were acknowledged and then lost.
     pub lost: Vec<Cell>,
     /// Records per second. Set only for the live cluster.

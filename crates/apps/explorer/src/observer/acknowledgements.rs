@@ -1,7 +1,6 @@
 //! Detects lost records: tracks the records that producers consider written and checks that the leader has them.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_sim::simulation::ManualSimulation;
 
 use super::Observer;
@@ -19,9 +18,9 @@ const MAX_TRANSIT_US: u64 = LATENCY_MAX_US + 50_000;
 #[derive(Debug, Default)]
 pub(super) struct Acknowledgements {
     /// The records that each partition must contain, and whether each was acknowledged.
-    records: BTreeMap<Part, BTreeMap<Rec, bool>>,
+    records: OrdMap<Part, OrdMap<Rec, bool>>,
     /// The partitions whose leader may lack some of `records`. The value is the time when the check was scheduled.
-    unverified: BTreeMap<Part, u64>,
+    unverified: OrdMap<Part, u64>,
     /// Batches sent with acks=0 that no broker has stored yet.
     in_flight: Vec<CompletedBatch>,
 }
@@ -102,7 +101,7 @@ impl Observer {
 
     fn compare_with_leader(&mut self, part: &Part, leader: i32, recording: &mut Recording) {
         let Some(expected) = self.acknowledgements.records.get_mut(part) else { return };
-        let (present, mut missing): (_, BTreeMap<_, _>) =
+        let (present, mut missing): (_, OrdMap<_, _>) =
             std::mem::take(expected).into_iter().partition(|(rec, _)| self.logs.has(part, leader, *rec, recording));
         *expected = present;
 

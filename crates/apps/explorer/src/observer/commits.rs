@@ -1,8 +1,7 @@
 //! Tracks the position of each commit in `__consumer_offsets`, and which commits compaction removes.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::group::GroupRecord;
 use ottla_storage_api::log::PendingBatch;
 
@@ -14,7 +13,7 @@ use crate::recording::Recording;
 pub(super) struct Commits {
     /// Commits that are appended but not yet replicated, as (log offset, committed offset), keyed by coordinator, group
     /// and partition.
-    uncommitted: BTreeMap<(i32, Name, i32), Vec<(i64, i64)>>,
+    uncommitted: OrdMap<(i32, Name, i32), Vec<(i64, i64)>>,
 }
 
 impl Commits {

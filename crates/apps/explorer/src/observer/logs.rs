@@ -1,8 +1,8 @@
 //! Tracks which record is at which offset on every broker.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_storage_api::log::PendingBatch;
 
@@ -25,11 +25,11 @@ pub(crate) fn rec_of(value: &[u8]) -> Option<Rec> {
 #[derive(Debug, Default)]
 pub(super) struct Logs {
     /// The records of each partition on each broker, in offset order.
-    cells: BTreeMap<(Part, i32), Vec<Cell>>,
+    cells: OrdMap<(Part, i32), Vec<Cell>>,
     /// The offset and leader epoch of every marker that a leader has appended.
-    markers: BTreeSet<(Part, i64, i32)>,
+    markers: OrdSet<(Part, i64, i32)>,
     /// The number of records that leaders have appended with each key.
-    key_counts: BTreeMap<(Part, Name), usize>,
+    key_counts: OrdMap<(Part, Name), usize>,
 }
 
 impl Logs {

@@ -1,8 +1,7 @@
 //! Turns committed metadata log records into events.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_engine::metadata::Image;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::MetadataRecord;
@@ -18,7 +17,7 @@ pub(super) struct MetadataLog {
     end: Offset,
     /// The values of the records from `end` onward, keyed by offset and node. Nodes may have different records at an
     /// offset that is not committed yet. Control records map to `None`.
-    uncommitted: BTreeMap<(i64, i32), Option<Bytes>>,
+    uncommitted: OrdMap<(i64, i32), Option<Bytes>>,
 }
 
 impl MetadataLog {

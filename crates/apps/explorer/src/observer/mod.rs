@@ -12,8 +12,7 @@ mod metadata;
 mod metadata_log;
 mod share_groups;
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_engine::event::{Cause, ExpiryReason, PartitionName, TransactionChange};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::node::LeaderReport;
@@ -37,7 +36,7 @@ use crate::recording::Recording;
 pub(crate) struct Observer {
     /// `replica.lag.time.max.ms`.
     lag_max_us: u64,
-    topics: BTreeMap<Name, TopicId>,
+    topics: OrdMap<Name, TopicId>,
     offsets_topic: Option<TopicId>,
     /// The leader of each partition of `__consumer_offsets`.
     coordinators: Vec<Option<i32>>,
@@ -45,9 +44,9 @@ pub(crate) struct Observer {
     transaction_coordinators: Vec<Option<i32>>,
     schemas_topic: Option<TopicId>,
     /// The latest member id of each consumer.
-    member_ids: BTreeMap<Id, String>,
+    member_ids: OrdMap<Id, String>,
     /// The consumer behind each member id of a share group. Unlike in a consumer group, the id is only a UUID.
-    share_members: BTreeMap<String, Name>,
+    share_members: OrdMap<String, Name>,
     metadata_log: MetadataLog,
     commits: Commits,
     logs: Logs,

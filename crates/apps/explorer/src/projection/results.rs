@@ -1,6 +1,6 @@
 //! Projects what each group computes from its records, and what it should have computed.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Content;
 use crate::contract::Detail::*;
@@ -59,14 +59,7 @@ enum Outcome {
 
 fn empty(kind: ResultKind) -> GroupResult {
     let rows = if kind == ResultKind::Total { vec![empty_row(kind, None)] } else { Vec::new() };
-    GroupResult {
-        kind,
-        rows,
-        wrong: 0,
-        has_aborted_records: false,
-        processed: BTreeSet::new(),
-        counted: BTreeSet::new(),
-    }
+    GroupResult { kind, rows, wrong: 0, has_aborted_records: false, processed: OrdSet::new(), counted: OrdSet::new() }
 }
 
 fn empty_row(kind: ResultKind, key: Option<Name>) -> ResultRow {

@@ -6,8 +6,8 @@
 //! the step started.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
+use ottla_collections::OrdMap;
 use serde_json::Value;
 
 use crate::contract::{Code, Event, RequestError, State, check_text, format_thousands};
@@ -16,7 +16,7 @@ use crate::contract::{Code, Event, RequestError, State, check_text, format_thous
 pub(super) struct Scope {
     json: Value,
     /// Fixed values, keyed by full path. They take precedence over the values in `json`.
-    bindings: BTreeMap<String, Value>,
+    bindings: OrdMap<String, Value>,
 }
 
 /// `left operator right`, separated by spaces. The right side is a JSON literal or a path.
@@ -58,10 +58,10 @@ impl Scope {
         json["t_us"] = t_us.into();
         // Remove the narration from the scope, so that its placeholders cannot refer to the narration itself.
         json["narration"].take();
-        Self { json, bindings: BTreeMap::new() }
+        Self { json, bindings: OrdMap::new() }
     }
 
-    pub(super) fn with_bindings(self, bindings: BTreeMap<String, Value>) -> Self {
+    pub(super) fn with_bindings(self, bindings: OrdMap<String, Value>) -> Self {
         Self { bindings, ..self }
     }
 
@@ -194,7 +194,7 @@ mod tests {
             "rate": 1.0,
             "event": { "part": "a/1" },
         });
-        Scope { json, bindings: BTreeMap::new() }
+        Scope { json, bindings: OrdMap::new() }
     }
 
     #[test]

@@ -1,9 +1,8 @@
 //! Executes commands. A command that passes validation returns no error. If the command sends an admin request, the
 //! cluster may still reject that request later.
 
-use std::collections::BTreeSet;
-
 use ottla_client_core::{Address, ConsumerConfig, ProducerConfig};
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::RequestBody;
 use ottla_sim::simulation::ManualSimulation;
 
@@ -35,7 +34,7 @@ pub(super) enum Action {
     /// Corrupts the batch at an offset of a partition's log on a broker.
     Corrupt(Part, i32, i64),
     Fault(Id, ActiveFault),
-    Heal(BTreeSet<Id>),
+    Heal(OrdSet<Id>),
     Drop(MessageFilter),
     Poll(Id, usize),
     Process(Id, usize),

@@ -1,8 +1,7 @@
 //! What a simulated application can access while it runs.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::Now;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Timestamp;
 
 use super::sink::Sink;
@@ -20,7 +19,7 @@ pub(super) struct Context<'a> {
     pub(super) recording: &'a mut Recording,
     pub(super) observer: &'a mut Observer,
     /// For each group, the sink that its consumers write processed records to.
-    pub(super) sinks: &'a mut BTreeMap<Name, Sink>,
+    pub(super) sinks: &'a mut OrdMap<Name, Sink>,
 }
 
 impl Context<'_> {

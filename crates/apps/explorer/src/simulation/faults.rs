@@ -1,7 +1,6 @@
 //! Injects and clears faults. The state holds the active faults, and the network is updated to match it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_sim::simulation::{Host, LinkFault};
 
@@ -124,7 +123,7 @@ impl Simulation {
 
     /// Returns the entities that have an active fault, and the nodes whose process has exited. Only the entity `all`
     /// and the entities that it contains are considered.
-    pub(super) fn faulty(&self, all: &Id) -> BTreeSet<Id> {
+    pub(super) fn faulty(&self, all: &Id) -> OrdSet<Id> {
         let state = self.recording.state();
         let exited =
             (0..self.sim.machines()).map(|at| self.node(at)).filter(|id| state.has(id) && !self.is_running(id));
@@ -132,7 +131,7 @@ impl Simulation {
         state.faults().map(|(id, _)| id).chain(exited).filter(|id| all.contains(id)).collect()
     }
 
-    pub(super) fn heal(&mut self, faulty: BTreeSet<Id>, by: Author) {
+    pub(super) fn heal(&mut self, faulty: OrdSet<Id>, by: Author) {
         for id in faulty {
             let is_stopping = self.recording.state().faults().any(|(of, it)| of == id && it.fault == Fault::Stop);
             self.record_root(
@@ -179,7 +178,7 @@ impl Simulation {
     pub(super) fn update_network(&mut self) {
         let hosts = (0..self.sim.machines()).map(Host::Machine).chain(self.processes.ids().map(Host::Client));
         let hosts: Vec<(Host, Id)> = hosts.filter_map(|host| Some((host, self.id_of(host)?))).collect();
-        let mut links = BTreeMap::new();
+        let mut links = OrdMap::new();
         for (id, fault) in self.recording.state().faults() {
             let Some((peers, link_fault, is_bidirectional)) = link_fault_of(&id, fault) else { continue };
             let others = hosts.iter().filter(|(_, other)| *other != id && peers.contains(other));

@@ -26,9 +26,10 @@ mod sink;
 mod workload;
 mod writer;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use ottla_client_core::Input;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::EventKind;
 use ottla_sim::random::Random;
 use ottla_sim::simulation::{Host, ManualSimulation, Observation};
@@ -68,16 +69,16 @@ pub(crate) struct Simulation {
     random: Random,
     cluster: ClusterSpec,
     /// Every requested topic, including those not yet created.
-    topics: BTreeSet<Name>,
-    groups: BTreeMap<Name, GroupSpec>,
+    topics: OrdSet<Name>,
+    groups: OrdMap<Name, GroupSpec>,
     /// For each group, the sink that its consumers write processed records to.
-    sinks: BTreeMap<Name, Sink>,
+    sinks: OrdMap<Name, Sink>,
     /// Machines whose faults were cleared while they were shutting down. Each restarts once its shutdown completes.
-    restarts: BTreeSet<usize>,
+    restarts: OrdSet<usize>,
     /// The workloads of the producers that have crashed.
-    crashed_producers: BTreeMap<Name, Workload>,
+    crashed_producers: OrdMap<Name, Workload>,
     /// The consumers that have exited with an error, each with its restart time in µs since the start of the run.
-    failed_consumers: BTreeMap<(Name, Name), u64>,
+    failed_consumers: OrdMap<(Name, Name), u64>,
     /// The time on `sim`'s clock at which setup ended and the run started; `None` during setup.
     started_at: Option<u64>,
     tick_at: u64,

@@ -1,8 +1,7 @@
 //! Drives the clients' sockets and timers. A restarted client is a new process.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::{ConnectionId, Effect, Input, Now};
+use ottla_collections::OrdMap;
 use ottla_engine::input::ConnectionId as Socket;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ids::Timestamp;
@@ -35,14 +34,14 @@ pub(super) struct Owner {
 pub(super) struct Processes {
     pub(super) admin: AdminApp,
     pub(super) registry: RegistryApp,
-    pub(super) producers: BTreeMap<usize, ProducerApp>,
-    pub(super) consumers: BTreeMap<usize, ConsumerApp>,
-    pub(super) share_consumers: BTreeMap<usize, ShareConsumerApp>,
+    pub(super) producers: OrdMap<usize, ProducerApp>,
+    pub(super) consumers: OrdMap<usize, ConsumerApp>,
+    pub(super) share_consumers: OrdMap<usize, ShareConsumerApp>,
     last: usize,
-    sockets: BTreeMap<Owner, Socket>,
-    owners: BTreeMap<Socket, Owner>,
+    sockets: OrdMap<Owner, Socket>,
+    owners: OrdMap<Socket, Owner>,
     /// The earliest pending alarm of each process.
-    alarms: BTreeMap<usize, u64>,
+    alarms: OrdMap<usize, u64>,
 }
 
 impl Processes {
@@ -50,13 +49,13 @@ impl Processes {
         Self {
             admin,
             registry: RegistryApp::default(),
-            producers: BTreeMap::new(),
-            consumers: BTreeMap::new(),
-            share_consumers: BTreeMap::new(),
+            producers: OrdMap::new(),
+            consumers: OrdMap::new(),
+            share_consumers: OrdMap::new(),
             last: REGISTRY_PROCESS,
-            sockets: BTreeMap::new(),
-            owners: BTreeMap::new(),
-            alarms: BTreeMap::new(),
+            sockets: OrdMap::new(),
+            owners: OrdMap::new(),
+            alarms: OrdMap::new(),
         }
     }
 

@@ -3,9 +3,8 @@
 //! With a `source`, it stands in for a Kafka Connect source task: it sends the rows of an external table, periodically
 //! stores the source offset of the acknowledged rows, and rewinds to that offset after a failure.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::{Client, Now, Producer};
+use ottla_collections::OrdMap;
 
 use super::app::ClientApp;
 use super::context::Context;
@@ -33,7 +32,7 @@ pub(super) struct ProducerApp {
 pub(super) struct SendOptions {
     pub(super) key: Option<Option<Name>>,
     pub(super) value: Option<Option<Name>>,
-    pub(super) headers: BTreeMap<Name, Name>,
+    pub(super) headers: OrdMap<Name, Name>,
     pub(super) partition: Option<i32>,
     /// The broker to treat as the partition's leader.
     pub(super) to: Option<i32>,

@@ -1,9 +1,10 @@
 //! Drives the schema registry's service, as a node does (ADR 0014), but in a process of its own.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use ottla_client_core::{Admin, Client, Target};
+use ottla_collections::OrdMap;
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ResponseBody;
@@ -32,7 +33,7 @@ pub(in crate::simulation) struct RegistryApp {
     /// The calls that have not arrived yet, each with its arrival time and its caller.
     arriving: VecDeque<(u64, usize, Call)>,
     /// The calls that the service is handling, with their callers.
-    pending: BTreeMap<RequestId, (usize, Call)>,
+    pending: OrdMap<RequestId, (usize, Call)>,
     last_id: RequestId,
     replies: Vec<(usize, Reply)>,
     /// The records below this offset have been reported as events. A restarted registry reads them again.

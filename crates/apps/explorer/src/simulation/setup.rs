@@ -1,9 +1,10 @@
 //! Setup before time 0: nodes start, topics are created, clients connect and groups stabilize. This takes several
 //! simulated seconds, which the user does not see.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use ottla_client_core::{Admin, ClientConfig};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::check_properties;
 use ottla_sim::random::Random;
 use ottla_sim::simulation::ManualSimulation;
@@ -80,12 +81,12 @@ impl Simulation {
             )),
             random: Random::stream(seed, "clients"),
             cluster: cluster.clone(),
-            topics: BTreeSet::new(),
-            groups: BTreeMap::new(),
-            sinks: BTreeMap::new(),
-            restarts: BTreeSet::new(),
-            crashed_producers: BTreeMap::new(),
-            failed_consumers: BTreeMap::new(),
+            topics: OrdSet::new(),
+            groups: OrdMap::new(),
+            sinks: OrdMap::new(),
+            restarts: OrdSet::new(),
+            crashed_producers: OrdMap::new(),
+            failed_consumers: OrdMap::new(),
             started_at: None,
             tick_at: 0,
             pending: VecDeque::new(),

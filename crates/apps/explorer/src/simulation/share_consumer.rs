@@ -1,9 +1,9 @@
 //! A consumer application in a share group: it takes one record, processes it, and accepts it.
 
-use std::collections::BTreeMap;
 use std::slice;
 
 use ottla_client_core::{AcknowledgeType, Client, ShareConsumer, ShareEvent, ShareRecord};
+use ottla_collections::OrdMap;
 
 use super::app::{ClientApp, part_of};
 use super::context::Context;
@@ -15,7 +15,7 @@ pub(super) struct ShareConsumerApp {
     consumer: ShareConsumer,
     job: Option<Job>,
     /// The records whose acknowledgements have no outcome yet.
-    accepted: BTreeMap<(Part, i64), Rec>,
+    accepted: OrdMap<(Part, i64), Rec>,
     is_closing: bool,
 }
 
@@ -29,7 +29,7 @@ struct Job {
 
 impl ShareConsumerApp {
     pub(super) const fn new(consumer: ShareConsumer, member: Member) -> Self {
-        Self { member, consumer, job: None, accepted: BTreeMap::new(), is_closing: false }
+        Self { member, consumer, job: None, accepted: OrdMap::new(), is_closing: false }
     }
 
     /// Runs one iteration of the loop. Returns whether another can run immediately.

@@ -1,14 +1,14 @@
 //! The downstream system to which a group writes its processed records. It detects duplicates and reordering.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use crate::contract::{Name, Rec};
 
 #[derive(Debug, Default)]
 pub(super) struct Sink {
-    records: BTreeSet<Rec>,
-    latest_by_key: BTreeMap<Name, Rec>,
-    latest_by_partition: BTreeMap<i32, Rec>,
+    records: OrdSet<Rec>,
+    latest_by_key: OrdMap<Name, Rec>,
+    latest_by_partition: OrdMap<i32, Rec>,
 }
 
 /// How a record relates to those processed before it. A duplicate is neither out of order nor overtaken.

@@ -1,7 +1,6 @@
 //! Generates the records that a producer sends automatically.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_sim::random::Random;
 
 use crate::contract::{Keys, Name, ProducerSpec, Rec};
@@ -91,7 +90,7 @@ impl Workload {
 
     /// Captures the current position when a store is due, and stores it once all earlier records are acknowledged.
     /// Returns the stored row count if it has changed.
-    pub(super) fn store(&mut self, now: u64, unacknowledged: &BTreeSet<Rec>) -> Option<u32> {
+    pub(super) fn store(&mut self, now: u64, unacknowledged: &OrdSet<Rec>) -> Option<u32> {
         if self.storing.is_none() && self.store_due()? <= now {
             self.storing = Some((self.cursor.clone(), unacknowledged.last().copied()));
         }

@@ -1,6 +1,6 @@
 //! A producer client with its serializer. It records every stage of every record that it sends.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::task::Poll;
 
 use bytes::Bytes;
@@ -8,6 +8,7 @@ use ottla_client_core::{
     Acks, BatchId, BatchInfo, Header, PartitionedBy, Producer, ProducerEvent, ProducerRecord, SendReason,
     TopicPartition, TransactionEvent,
 };
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, PartitionId};
 
 use super::app::part_of;
@@ -26,12 +27,12 @@ pub(super) struct Writer {
     name: Name,
     /// The records that cannot be serialized until the registry responds.
     unserialized: VecDeque<Unserialized>,
-    unacknowledged: BTreeSet<Rec>,
+    unacknowledged: OrdSet<Rec>,
     has_failed: bool,
     /// The first record of each batch that has been neither acknowledged nor failed.
-    batches: BTreeMap<BatchId, Rec>,
+    batches: OrdMap<BatchId, Rec>,
     /// The broker last used as the leader of each partition.
-    leaders: BTreeMap<Part, i32>,
+    leaders: OrdMap<Part, i32>,
 }
 
 /// A record to send.
@@ -42,7 +43,7 @@ pub(super) struct Outgoing {
     pub(super) key: Option<Name>,
     /// Defaults to a generated value that matches `schema`. `Some(None)` is a tombstone.
     pub(super) value: Option<Option<Name>>,
-    pub(super) headers: BTreeMap<Name, Name>,
+    pub(super) headers: OrdMap<Name, Name>,
     pub(super) schema: Option<OrderSchema>,
     /// The value's bytes, if the record is a copy of another. `value` is then only displayed.
     pub(super) bytes: Option<Bytes>,
@@ -80,15 +81,15 @@ impl Writer {
             node,
             name,
             unserialized: VecDeque::new(),
-            unacknowledged: BTreeSet::new(),
+            unacknowledged: OrdSet::new(),
             has_failed: false,
-            batches: BTreeMap::new(),
-            leaders: BTreeMap::new(),
+            batches: OrdMap::new(),
+            leaders: OrdMap::new(),
         }
     }
 
     /// Returns the records that have been neither acknowledged nor failed.
-    pub(super) const fn unacknowledged(&self) -> &BTreeSet<Rec> {
+    pub(super) const fn unacknowledged(&self) -> &OrdSet<Rec> {
         &self.unacknowledged
     }
 

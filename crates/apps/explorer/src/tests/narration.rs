@@ -2,6 +2,7 @@
 
 mod claims;
 
+use ottla_collections::OrdSet;
 use ottla_sim::random::Random;
 
 use super::*;
@@ -83,7 +84,7 @@ fn interference(state: &State, random: &mut Random) -> Value {
 #[test]
 fn narration_stays_true_under_random_commands() {
     let mut checked = 0;
-    let mut false_claims = std::collections::BTreeSet::new();
+    let mut false_claims = OrdSet::new();
     for (slug, spec) in scenarios::all() {
         for seed in seeds(3) {
             let mut random = Random::stream(seed, slug);

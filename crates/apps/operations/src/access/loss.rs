@@ -3,7 +3,6 @@
 //! The ACLs divide principals, resources and addresses into classes that are treated alike. So it is enough to evaluate
 //! one example of each class, before and after the change.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -12,6 +11,7 @@ use ottla_client::access::acl::{
     Acl, Acls, Action, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, ResourceType, WILDCARD,
     WILDCARD_PRINCIPAL,
 };
+use ottla_collections::OrdSet;
 
 use crate::acls::spelling;
 
@@ -46,23 +46,23 @@ impl AclChange {
     /// Describes the change that adds ACLs to the `current` ones, and removes others.
     #[must_use]
     pub fn new(current: &[Acl], added: &[Acl], removed: &[Acl]) -> Self {
-        let removed = BTreeSet::from_iter(removed);
+        let removed = OrdSet::from_iter(removed);
         let kept = current.iter().filter(|acl| !removed.contains(acl));
         Self { before: current.iter().cloned().collect(), after: kept.chain(added).cloned().collect() }
     }
 
     pub(super) fn losses_of_client(&self, authorizer: &Authorizer, principal: &Principal, host: IpAddr) -> Vec<Loss> {
-        self.compare(authorizer, principal, &BTreeSet::from([host]), self.acls().map(Resource::of).collect())
+        self.compare(authorizer, principal, &OrdSet::from([host]), self.acls().map(Resource::of).collect())
     }
 
     pub(super) fn losses(&self, authorizer: &Authorizer) -> Vec<Loss> {
-        let names = BTreeSet::from_iter(self.acls().map(|acl| acl.principal.as_str()).chain([WILDCARD_PRINCIPAL]));
+        let names = OrdSet::from_iter(self.acls().map(|acl| acl.principal.as_str()).chain([WILDCARD_PRINCIPAL]));
 
         let mut losses = Vec::new();
         for principal in names.into_iter().filter_map(Principal::parse) {
             let name = principal.as_str();
-            let mut hosts = BTreeSet::from([Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()]);
-            let mut resources = BTreeSet::new();
+            let mut hosts = OrdSet::from([Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()]);
+            let mut resources = OrdSet::new();
             for (acl, host) in self.before.applying_to(name).chain(self.after.applying_to(name)) {
                 hosts.extend(boundaries(host));
                 resources.insert(Resource::of(acl));
@@ -86,8 +86,8 @@ impl AclChange {
         &self,
         authorizer: &Authorizer,
         principal: &Principal,
-        hosts: &BTreeSet<IpAddr>,
-        resources: BTreeSet<Resource>,
+        hosts: &OrdSet<IpAddr>,
+        resources: OrdSet<Resource>,
     ) -> Vec<Loss> {
         let mut losses = Vec::new();
         for resource in resources {

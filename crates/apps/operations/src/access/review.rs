@@ -1,8 +1,7 @@
 //! What an administrator must know before adding or removing ACLs.
 
-use std::collections::BTreeSet;
-
 use ottla_client::access::acl::{Acl, Operation, PatternType, Permission, WILDCARD, WILDCARD_PRINCIPAL};
+use ottla_collections::OrdSet;
 
 use super::caller::Caller;
 use super::lockout::{describe_losses, locked_out};
@@ -14,7 +13,7 @@ use crate::failure::Rejection;
 /// # Errors
 /// The caller could not undo the change.
 pub fn review_acl_change(caller: &Caller, added: &[Acl], removed: &[Acl]) -> Result<Vec<String>, Rejection> {
-    let mistakes = BTreeSet::from_iter(added.iter().filter_map(likely_mistake));
+    let mistakes = OrdSet::from_iter(added.iter().filter_map(likely_mistake));
     let mut warnings = Vec::from_iter(mistakes);
     let Some(current) = caller.acls() else { return Ok(warnings) };
     let change = AclChange::new(&current, added, removed);

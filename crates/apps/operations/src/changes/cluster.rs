@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ottla_client::Admin;
 use ottla_client::admin::{ControllerListener, Feature, FeatureUpdate, Quorum};
+use ottla_collections::OrdMap;
 
 use crate::backup::{BackupRequest, BackupStatus, backup_status};
 use crate::connect::{Action, Worker};
@@ -100,7 +101,7 @@ impl ChangePlan for VoterRemoval {
 
     async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<(), Error> {
         let current = admin.describe_quorum().await?;
-        let voters = |quorum: &Quorum| BTreeMap::from_iter(quorum.voters.iter().map(|it| (it.id, it.directory_id)));
+        let voters = |quorum: &Quorum| OrdMap::from_iter(quorum.voters.iter().map(|it| (it.id, it.directory_id)));
         facts.require(voters(&current) == voters(&self.quorum), || "the voters have changed".to_owned());
         Ok(())
     }

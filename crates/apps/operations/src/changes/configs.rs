@@ -1,9 +1,8 @@
 //! Sets and removes configs.
 
-use std::collections::BTreeMap;
-
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, TopicDescription};
 use ottla_client::{Admin, Error, Result};
+use ottla_collections::OrdMap;
 use ottla_config::topic::hold::{HOLD_ACTIVE_MS, HOLD_GROUPS};
 use ottla_config::topic::retention::RetentionPolicy;
 use ottla_config::topic::{RETENTION_BYTES, RETENTION_MS};
@@ -23,7 +22,7 @@ pub struct ConfigEdit {
     resource: ConfigResource,
     values: Vec<(String, Option<String>)>,
     /// The configs that determine the effect, each with its [`setting`].
-    settings: BTreeMap<String, Option<(ConfigSource, Option<String>)>>,
+    settings: OrdMap<String, Option<(ConfigSource, Option<String>)>>,
     /// The topic whose records are at stake.
     topic: Option<TopicDescription>,
 }

@@ -1,9 +1,8 @@
 //! Moves and deletes the offsets of groups.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::admin::{GroupDescription, GroupType, OffsetSpec, Results, TopicDescription};
 use ottla_client::{Admin, IsolationLevel, Offset, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::topics::require_same_topics;
 use crate::failure::Error;
@@ -39,7 +38,7 @@ impl OffsetReset {
     /// Fails if the destination cannot be found, or if a shift has no committed offset to start from.
     pub async fn plan(admin: &Admin, selections: Vec<Selection>, destination: &Destination) -> Result<Self, Error> {
         let mut topics = admin.metadata().await?.topics;
-        let names = BTreeSet::from_iter(selections.iter().flat_map(|it| &it.partitions).map(|it| it.topic.clone()));
+        let names = OrdSet::from_iter(selections.iter().flat_map(|it| &it.partitions).map(|it| it.topic.clone()));
         topics.retain(|topic| names.contains(&topic.name));
 
         let seeks = Box::pin(plan_seeks(admin, &selections, destination)).await?;
@@ -53,7 +52,7 @@ impl OffsetReset {
     /// A consumer whose offset is before the start of the log follows `auto.offset.reset`, which may skip everything.
     async fn require_retained(&self, admin: &Admin, facts: &mut Facts) -> Result<(), Error> {
         let targets = Vec::from_iter(self.groups.iter().flat_map(|it| &it.seeks).filter_map(Seek::change));
-        let partitions = Vec::from_iter(BTreeSet::from_iter(targets.iter().map(|(partition, _)| partition.clone())));
+        let partitions = Vec::from_iter(OrdSet::from_iter(targets.iter().map(|(partition, _)| partition.clone())));
         let starts = offsets::list(admin, &partitions, OffsetSpec::Earliest, IsolationLevel::ReadUncommitted).await;
 
         for (partition, offset) in targets {
@@ -156,7 +155,7 @@ pub struct OffsetDeletion {
     /// The group.
     pub group: GroupDescription,
     /// The offsets that it loses.
-    pub offsets: BTreeMap<TopicPartition, Option<Offset>>,
+    pub offsets: OrdMap<TopicPartition, Option<Offset>>,
 }
 
 impl ChangePlan for OffsetDeletion {
@@ -182,7 +181,7 @@ impl Approved<OffsetDeletion> {
     }
 }
 
-fn positions(offsets: &Offsets) -> BTreeMap<TopicPartition, Option<Offset>> {
+fn positions(offsets: &Offsets) -> OrdMap<TopicPartition, Option<Offset>> {
     offsets.partitions().map(|partition| (partition.clone(), offsets.get(partition))).collect()
 }
 

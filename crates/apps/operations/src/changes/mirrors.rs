@@ -2,9 +2,9 @@
 //!
 //! The facts of these plans come from a second plan, because a mirror is read through an [`Environment`].
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_mirror::{Environment, Error, GroupMove, Promotion, Result, Status};
 
 use crate::plan::{Approved, ChangePlan, Facts};
@@ -87,7 +87,7 @@ impl Approved<GroupMove> {
 fn require_same_mirror(planned: &Status, current: &Status, facts: &mut Facts) {
     facts.require(current.phase == planned.phase, || format!("mirror {} is in another phase", planned.name));
 
-    let copies = |status: &Status| BTreeSet::from_iter(status.topics.iter().map(|topic| topic.id));
+    let copies = |status: &Status| OrdSet::from_iter(status.topics.iter().map(|topic| topic.id));
     facts.require(copies(current) == copies(planned), || copies_have_changed(planned));
 }
 

@@ -1,9 +1,8 @@
 //! Changes the leaders of partitions, their running moves, and their log directories.
 
-use std::collections::BTreeMap;
-
 use ottla_client::admin::{ConfigResource, Election, Results};
 use ottla_client::{Admin, Error, NodeId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_config::broker;
 
 use crate::elections::{self, LeaderChange};
@@ -59,7 +58,7 @@ impl ChangePlan for MoveCancellation {
     type Error = Error;
 
     async fn check_facts(&self, admin: &mut Admin, facts: &mut Facts) -> Result<()> {
-        let running = BTreeMap::from_iter(Move::list(admin).await?.into_iter().map(|it| (it.topic_partition(), it.to)));
+        let running = OrdMap::from_iter(Move::list(admin).await?.into_iter().map(|it| (it.topic_partition(), it.to)));
         for planned in &self.0 {
             let name = planned.topic_partition();
             facts.require(running.get(&name) == Some(&planned.to), || format!("that move of {name} has ended"));
@@ -151,7 +150,7 @@ impl Approved<DirMoves> {
     /// # Errors
     /// Stops at the first directory that the broker rejects.
     pub async fn apply(&self, admin: &Admin) -> Result<()> {
-        let mut by_target = BTreeMap::<&str, Vec<TopicPartition>>::new();
+        let mut by_target = OrdMap::<&str, Vec<TopicPartition>>::new();
         for planned in &self.moves {
             by_target.entry(&planned.to).or_default().push(planned.topic_partition());
         }

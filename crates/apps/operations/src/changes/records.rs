@@ -1,6 +1,5 @@
 //! Sends and deletes records.
 
-use std::collections::BTreeMap;
 use std::slice;
 
 use bytes::Bytes;
@@ -9,6 +8,7 @@ use ottla_client::{
     Admin, Error, Header, PartitionId, Producer, Record, RecordHeader, RecordMetadata, Result, Timestamp,
     TopicPartition,
 };
+use ottla_collections::OrdMap;
 
 use super::topics::require_same_topics;
 use crate::cleanup_policy::warn_if_not_compacted;
@@ -126,7 +126,7 @@ impl ChangePlan for RecordDeletion {
 
 impl Approved<RecordDeletion> {
     /// Deletes the records, and returns the outcome for each partition that has any to delete.
-    pub async fn apply(self, admin: &Admin) -> BTreeMap<TopicPartition, Result<(), failure::Error>> {
+    pub async fn apply(self, admin: &Admin) -> OrdMap<TopicPartition, Result<(), failure::Error>> {
         trim(admin, &self.trims).await
     }
 }

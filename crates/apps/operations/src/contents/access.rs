@@ -1,13 +1,12 @@
 //! Plans the users, quotas and ACLs.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::access::Principal;
 use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, WILDCARD};
 use ottla_client::access::quota::{EntityName, QuotaEntity, QuotaKey};
 use ottla_client::access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
 use ottla_client::{Admin, ConnectionFailure};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::error::{Cause, Error, Result};
 use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
@@ -84,7 +83,7 @@ impl Plan<'_> {
     ) -> Result<()> {
         let Some(users) = &file.users else { return Ok(()) };
         let existing = admin.describe_users(&[]).await.map_err(|error| self.failed(None, "list the users", error))?;
-        let mut undeclared = BTreeMap::from_iter(existing.into_iter().map(|user| (user.name.clone(), user)));
+        let mut undeclared = OrdMap::from_iter(existing.into_iter().map(|user| (user.name.clone(), user)));
 
         let mut unverified = Vec::new();
         for user in users {
@@ -243,8 +242,8 @@ impl Plan<'_> {
         };
         let line = grants.first().and_then(|it| it.line);
         let current = acls::list(admin, None).await.map_err(|error| self.failed(line, "list the ACLs", error))?;
-        let current = BTreeSet::from_iter(current);
-        let mut declared = BTreeSet::new();
+        let current = OrdSet::from_iter(current);
+        let mut declared = OrdSet::new();
         for grant in grants {
             for acl in grant.acls().map_err(|why| self.invalid(grant.line, why))? {
                 if !current.contains(&acl) {
@@ -333,7 +332,7 @@ impl Grant {
         }
 
         let principal: Principal = parse_principal(&self.principal)?;
-        let mut operations = BTreeSet::new();
+        let mut operations = OrdSet::new();
         for text in &self.operations {
             operations.insert(Operation::from_name(text).ok_or_else(|| format!("\"{text}\" is not an operation"))?);
         }

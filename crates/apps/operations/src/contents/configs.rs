@@ -1,9 +1,8 @@
 //! Plans the configs of the cluster, of existing topics and of groups.
 
-use std::collections::BTreeMap;
-
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_collections::OrdMap;
 use ottla_config::{Owner, Scope, cost, topic};
 
 use super::error::{Error, Result};
@@ -126,7 +125,7 @@ impl Plan<'_> {
 
         let task = format!("change the configs of {resource}");
         let line = values.iter().find_map(|(name, _)| declared.get(name)?.line);
-        let mut validated = BTreeMap::from_iter(values.iter().cloned());
+        let mut validated = OrdMap::from_iter(values.iter().cloned());
         if let ConfigResource::Topic(topic) = &resource {
             for (name, default) in self.new_defaults_of(topic).iter().cloned() {
                 let is_inherited = validated.get(&name).map_or(current(&name).is_none(), Option::is_none);

@@ -1,7 +1,6 @@
 //! Exports the schemas, in a form that does not depend on their version numbers.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::Strictness;
 
 use super::error::{Error, Result};
@@ -23,7 +22,7 @@ pub(super) async fn export_schemas(
 ) -> Result<()> {
     let global_mode = export_global_settings(file, registry, warnings).await?;
 
-    let mut incomplete = BTreeSet::new();
+    let mut incomplete = OrdSet::new();
     let mut definitions = Unregistered::new();
     for (key, version) in read_versions(registry).await? {
         if version.metadata.is_some() || version.rule_set.is_some() {
@@ -34,7 +33,7 @@ pub(super) async fn export_schemas(
     let labels = labels(&definitions);
 
     // The subjects as they will be in an empty registry to which the file is applied.
-    let mut subjects = BTreeMap::new();
+    let mut subjects = OrdMap::new();
     let mut schemas = Vec::new();
     for key in in_registration_order(&definitions) {
         let (name, number) = key;
@@ -112,8 +111,8 @@ async fn export_global_settings(
 }
 
 /// Labels each referenced version with its position among the live versions of its subject.
-fn labels(definitions: &Unregistered) -> BTreeMap<VersionKey, String> {
-    let mut labels = BTreeMap::new();
+fn labels(definitions: &Unregistered) -> OrdMap<VersionKey, String> {
+    let mut labels = OrdMap::new();
     for ((referrer, _), definition) in definitions {
         let targets = definition.references.iter().map(|reference| target_of(reference, referrer));
         for target in targets.filter(|target| definitions.contains_key(target)) {
@@ -127,7 +126,7 @@ fn labels(definitions: &Unregistered) -> BTreeMap<VersionKey, String> {
     labels
 }
 
-fn by_label(reference: &Reference, referrer: &str, labels: &BTreeMap<VersionKey, String>) -> Result<SchemaReference> {
+fn by_label(reference: &Reference, referrer: &str, labels: &OrdMap<VersionKey, String>) -> Result<SchemaReference> {
     let Reference { name, subject, version } = reference.clone();
     let Some(label) = labels.get(&target_of(reference, referrer)) else {
         let message = format!("\"{referrer}\" references version {version} of \"{subject}\"");
@@ -150,7 +149,7 @@ async fn is_breaking(key: &VersionKey, subject: &Subject, registry: &mut Registr
 
 /// Keeps the order by subject and version, except that a schema follows those that it references.
 fn in_registration_order(definitions: &Unregistered) -> Vec<&VersionKey> {
-    let mut remaining = BTreeSet::from_iter(definitions.keys());
+    let mut remaining = OrdSet::from_iter(definitions.keys());
     let mut ordered = Vec::new();
     while let Some(&first) = remaining.first() {
         let next = remaining.iter().copied().find(|key| is_ready(key, &remaining, definitions)).unwrap_or(first);
@@ -161,7 +160,7 @@ fn in_registration_order(definitions: &Unregistered) -> Vec<&VersionKey> {
 }
 
 /// Returns whether a version neither follows nor references one of the `remaining` ones.
-fn is_ready(key: &VersionKey, remaining: &BTreeSet<&VersionKey>, definitions: &Unregistered) -> bool {
+fn is_ready(key: &VersionKey, remaining: &OrdSet<&VersionKey>, definitions: &Unregistered) -> bool {
     let (subject, _) = key;
     let previous = remaining.range::<VersionKey, _>(..key).next_back();
     previous.is_none_or(|(other, _)| other != subject)

@@ -1,9 +1,9 @@
 //! The format of the file. The doc comments of its types are the descriptions in its JSON Schema.
 
-use std::collections::BTreeMap;
 use std::ops::Not;
 use std::path::PathBuf;
 
+use ottla_collections::OrdMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -13,7 +13,7 @@ use super::typed::{ConfigValue, RecordFields};
 /// The name that stands for the default entity of a quota, as in Apache Kafka's tools.
 pub(super) const DEFAULT_ENTITY: &str = "<default>";
 
-pub(super) type Configs = BTreeMap<String, Located<ConfigValue>>;
+pub(super) type Configs = OrdMap<String, Located<ConfigValue>>;
 /// An absent section is not managed by the file, unlike an empty one.
 pub(super) type Section<T> = Option<Vec<Located<T>>>;
 
@@ -107,7 +107,7 @@ pub(super) struct Topic {
     /// By default, a new topic gets the broker's `default.replication.factor`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) replication_factor: Option<i16>,
-    #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "OrdMap::is_empty")]
     pub(super) configs: Configs,
     /// Produced only if the topic has never had a record. They have the fields that `ottla consume -o json` prints.
     #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "Vec::is_empty")]
@@ -120,7 +120,7 @@ pub(super) struct Topic {
 pub(super) struct Group {
     /// The group id.
     pub(super) name: String,
-    #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, deserialize_with = "null_as_empty", skip_serializing_if = "OrdMap::is_empty")]
     pub(super) configs: Configs,
 }
 

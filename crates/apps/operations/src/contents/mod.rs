@@ -25,10 +25,10 @@ mod topics;
 mod typed;
 mod yaml;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ottla_client::{Admin, Builder, ProducerConfig};
+use ottla_collections::OrdMap;
 use ottla_config::topic;
 use ottla_protocol::ids::TopicId;
 
@@ -148,7 +148,7 @@ impl Contents {
     ///
     /// # Errors
     /// The cluster does not respond.
-    pub async fn topic_ids(&self, admin: &Admin) -> ottla_client::Result<BTreeMap<String, TopicId>> {
+    pub async fn topic_ids(&self, admin: &Admin) -> ottla_client::Result<OrdMap<String, TopicId>> {
         let metadata = admin.metadata().await?;
         let declared = metadata.topics.iter().filter(|it| self.declares(&it.name));
         Ok(declared.filter_map(|it| Some((it.name.to_string(), it.id?))).collect())

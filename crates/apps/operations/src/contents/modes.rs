@@ -1,6 +1,6 @@
 //! Plans the modes of the registry and of its subjects.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::error::{Error, Result};
 use super::file::ClusterFile;
@@ -12,7 +12,7 @@ use crate::registry::{Registry, qualified_subject};
 
 /// The modes that a file declares, each with its line. The key is a qualified subject, or `None` for the registry.
 #[derive(Default)]
-pub(super) struct Modes(BTreeMap<Option<String>, (Mode, Option<u64>)>);
+pub(super) struct Modes(OrdMap<Option<String>, (Mode, Option<u64>)>);
 
 impl Modes {
     /// Fails if a subject, or the whole registry, is read-only or is being imported, and the file does not end that.

@@ -1,9 +1,8 @@
 //! What the brokers' own properties decide. They are not part of a cluster's state, so a copy would lack them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, NodeId};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::{Owner, Scope, Status, UpdateMode, broker, topic};
 
 use super::error::Result;
@@ -32,7 +31,7 @@ const LOCATIONS: [&str; 15] = [
 pub(super) struct NodeProperties {
     brokers: Vec<Vec<ConfigEntry>>,
     /// The brokers whose configs cannot be read.
-    pub(super) unknown: BTreeMap<NodeId, ottla_client::Error>,
+    pub(super) unknown: OrdMap<NodeId, ottla_client::Error>,
 }
 
 impl NodeProperties {
@@ -40,7 +39,7 @@ impl NodeProperties {
         let brokers = admin.describe_cluster().await?.brokers;
         let resources = brokers.iter().map(|broker| ConfigResource::Broker(broker.id));
 
-        let mut properties = Self { brokers: Vec::new(), unknown: BTreeMap::new() };
+        let mut properties = Self { brokers: Vec::new(), unknown: OrdMap::new() };
         for (resource, described) in admin.describe_configs(resources).await {
             let ConfigResource::Broker(id) = resource else { continue };
             match described {
@@ -53,10 +52,10 @@ impl NodeProperties {
 
     /// Returns the [exported defaults](is_exported_default) that all brokers have changed to the same value, unless
     /// they are also cluster-wide configs. Each has the unit of its name.
-    pub(super) fn shared_defaults(&self) -> BTreeMap<&'static str, String> {
-        let mut defaults = BTreeMap::new();
+    pub(super) fn shared_defaults(&self) -> OrdMap<&'static str, String> {
+        let mut defaults = OrdMap::new();
         for name in broker::keys().map(|key| key.name).filter(|name| is_exported_default(name)) {
-            let values = BTreeSet::from_iter(self.brokers.iter().map(|entries| own_value(name, entries)));
+            let values = OrdSet::from_iter(self.brokers.iter().map(|entries| own_value(name, entries)));
             if let [Some(value)] = &Vec::from_iter(values)[..] {
                 defaults.insert(name, value.clone());
             }
@@ -65,9 +64,9 @@ impl NodeProperties {
     }
 
     /// Returns the names of the other properties that a broker has changed, including its own dynamic configs.
-    pub(super) fn others(&self) -> BTreeSet<&str> {
+    pub(super) fn others(&self) -> OrdSet<&str> {
         let shared = self.shared_defaults();
-        let shared = BTreeSet::from_iter(shared.keys().flat_map(|name| related_names(Scope::Broker, name)));
+        let shared = OrdSet::from_iter(shared.keys().flat_map(|name| related_names(Scope::Broker, name)));
 
         let changed = self.brokers.iter().flatten().filter(|entry| is_own(entry) && !has_built_in_value(entry));
         changed.map(|entry| entry.name.as_str()).filter(|name| matters(name) && !shared.contains(*name)).collect()
@@ -147,15 +146,15 @@ mod tests {
             synonyms: Vec::new(),
         };
         let brokers = brokers.iter().map(|entries| entries.iter().map(entry).collect());
-        NodeProperties { brokers: brokers.collect(), unknown: BTreeMap::new() }
+        NodeProperties { brokers: brokers.collect(), unknown: OrdMap::new() }
     }
 
     #[test]
     fn a_default_that_all_brokers_share_is_exported_in_its_finest_unit() {
         let shared = properties(&[&[("log.retention.hours", "1", Static)], &[("log.retention.ms", "3600000", Broker)]]);
 
-        assert_eq!(shared.shared_defaults(), BTreeMap::from([("log.retention.ms", "3600000".to_owned())]));
-        assert_eq!(shared.others(), BTreeSet::new());
+        assert_eq!(shared.shared_defaults(), OrdMap::from([("log.retention.ms", "3600000".to_owned())]));
+        assert_eq!(shared.others(), OrdSet::new());
     }
 
     #[test]
@@ -168,7 +167,7 @@ mod tests {
         let forever = [("log.retention.ms", "-1", Static)];
         let differing = properties(&[&common, &[&common[..], &forever[..]].concat()]);
 
-        assert_eq!(differing.shared_defaults(), BTreeMap::new());
+        assert_eq!(differing.shared_defaults(), OrdMap::new());
         assert_eq!(differing.others(), common.iter().chain(&forever).map(|(name, ..)| *name).collect());
     }
 
@@ -180,7 +179,7 @@ mod tests {
             ("log.retention.bytes", "10", Cluster),
         ]]);
 
-        assert_eq!(plain.shared_defaults(), BTreeMap::new());
-        assert_eq!(plain.others(), BTreeSet::new());
+        assert_eq!(plain.shared_defaults(), OrdMap::new());
+        assert_eq!(plain.others(), OrdSet::new());
     }
 }

@@ -1,6 +1,5 @@
 //! The changes that make a cluster match a file, and their execution.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
@@ -8,6 +7,7 @@ use ottla_client::access::acl::Acl;
 use ottla_client::access::quota::{QuotaEntity, QuotaKey};
 use ottla_client::admin::{ConfigResource, NewTopic, ScramUser};
 use ottla_client::{Admin, Builder, Producer, ProducerConfig};
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::TopicId;
 use serde::Serialize;
 
@@ -97,7 +97,7 @@ pub struct Plan<'a> {
     /// The topic configs whose default the plan changes, with their new values.
     pub(super) new_defaults: Vec<(String, String)>,
     pub(super) deleted_topic_ids: Vec<Option<TopicId>>,
-    declared: BTreeSet<String>,
+    declared: OrdSet<String>,
 }
 
 impl Target {
@@ -144,7 +144,7 @@ impl<'a> Plan<'a> {
             encoders: Encoders::new(),
             new_defaults: Vec::new(),
             deleted_topic_ids: Vec::new(),
-            declared: BTreeSet::new(),
+            declared: OrdSet::new(),
         }
     }
 
@@ -310,7 +310,7 @@ impl ChangePlan for Plan<'_> {
     type Error = Error;
 
     async fn check_facts(&self, current: &mut Self, facts: &mut Facts) -> Result<()> {
-        let remaining = BTreeSet::from_iter(&current.differences);
+        let remaining = OrdSet::from_iter(&current.differences);
         for difference @ Difference { kind, name, .. } in &self.differences {
             facts.require(remaining.contains(difference), || format!("{kind} {name} has changed"));
         }

@@ -1,12 +1,11 @@
 //! The records with which a new topic starts.
 
-use std::collections::BTreeMap;
-
 use crate::records::json::{self, JsonRecord};
 use ottla_client::admin::{OffsetSpec, TopicDescription};
 use ottla_client::{
     Admin, Compression, ErrorCode, IsolationLevel, Producer, ProducerConfig, Record, RecordHeader, Timestamp,
 };
+use ottla_collections::OrdMap;
 use ottla_config::topic;
 use ottla_schema::wire::{Framed, KEY_HEADER, VALUE_HEADER};
 use ottla_text::shell::Command;
@@ -18,7 +17,7 @@ use super::typed::RecordFields;
 use crate::registry::Encoder;
 
 /// The last declared version of each subject that encodes records.
-pub(super) type Encoders = BTreeMap<String, SubjectEncoder>;
+pub(super) type Encoders = OrdMap<String, SubjectEncoder>;
 
 pub(super) struct SubjectEncoder {
     /// The schema's id, once it is registered.
@@ -104,7 +103,7 @@ pub(super) fn check(record: &JsonRecord, configs: &[(String, String)], producer:
 /// In the output of `ottla consume`, they are bytes with the schema ids of another cluster. So if their subject is
 /// declared, their decoded forms are encoded again.
 pub(super) fn encode(topic: &str, fields: &RecordFields, encoders: &Encoders) -> Result<JsonRecord> {
-    let mut fields = BTreeMap::from_iter(fields.0.iter().map(|(name, json)| (name.as_str(), &**json)));
+    let mut fields = OrdMap::from_iter(fields.0.iter().map(|(name, json)| (name.as_str(), &**json)));
     let is_consumed = ["offset", "decoded_key", "decoded_value"].iter().any(|name| fields.contains_key(name));
     let mismatch = |part: &str, why| Error::invalid(format!("its {part} does not match the schema: {why}"));
     let mut take = |part: &str| {
@@ -152,7 +151,7 @@ pub(super) fn encode(topic: &str, fields: &RecordFields, encoders: &Encoders) ->
 
 /// Returns whether JSON is a string, or `{"base64": ...}`.
 fn is_bytes(json: &str) -> bool {
-    let object = || serde_json::from_str::<BTreeMap<String, &RawValue>>(json);
+    let object = || serde_json::from_str::<OrdMap<String, &RawValue>>(json);
     json.starts_with('"') || object().is_ok_and(|object| object.keys().eq(["base64"]))
 }
 

@@ -1,8 +1,7 @@
 //! Plans the schemas. A new version is checked here as the registry would, because it may follow or reference another
 //! version that is not registered yet.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::{Format, Strictness};
 
 use super::error::{Cause, Error, Result};
@@ -26,10 +25,10 @@ struct Draft<'r> {
     registry: &'r mut Registry,
     modes: &'r Modes,
     /// The subjects of the file.
-    subjects: BTreeMap<String, Subject>,
+    subjects: OrdMap<String, Subject>,
     unregistered: Unregistered,
     /// The version numbers by subject and label.
-    labels: BTreeMap<(String, String), i32>,
+    labels: OrdMap<(String, String), i32>,
 }
 
 /// Returns whether applying the file involves the schema registry.
@@ -61,17 +60,17 @@ impl<'a> Plan<'a> {
         let modes = &self.add_writable_modes(file, registry).await?;
         let global_level = self.add_global_level(file, modes, registry).await?;
 
-        let mut entries = BTreeMap::<_, Vec<_>>::new();
+        let mut entries = OrdMap::<_, Vec<_>>::new();
         for schema in file.schemas.iter().flatten() {
             entries.entry(schema.qualified_subject()).or_default().push(schema);
         }
-        let mut subjects = BTreeMap::new();
+        let mut subjects = OrdMap::new();
         for (name, entries) in entries {
             let subject = self.add_subject(&name, &entries, global_level.as_deref(), modes, registry).await?;
             subjects.insert(name, subject);
         }
 
-        let mut draft = Draft { registry, modes, subjects, unregistered: Unregistered::new(), labels: BTreeMap::new() };
+        let mut draft = Draft { registry, modes, subjects, unregistered: Unregistered::new(), labels: OrdMap::new() };
         let encoding = encoding_subjects(file);
         for (schema, definition) in definitions {
             let result = self.add_version(schema, definition, encoding.contains(&schema.subject), &mut draft).await;
@@ -79,7 +78,7 @@ impl<'a> Plan<'a> {
         }
 
         if scopes.has(Kind::Schemas) {
-            let mut extra: BTreeSet<String> = draft.registry.get("/subjects").await?;
+            let mut extra: OrdSet<String> = draft.registry.get("/subjects").await?;
             extra.retain(|name| !draft.subjects.contains_key(name) && scopes.contains(Kind::Schemas, name));
             self.add_deletions(extra, &mut draft).await?;
         }
@@ -253,17 +252,17 @@ impl<'a> Plan<'a> {
 
     /// Deletes each subject after those that reference it. The deletions are soft, so records that use the schemas can
     /// still be decoded.
-    async fn add_deletions(&mut self, mut subjects: BTreeSet<String>, draft: &mut Draft<'_>) -> Result<()> {
+    async fn add_deletions(&mut self, mut subjects: OrdSet<String>, draft: &mut Draft<'_>) -> Result<()> {
         if subjects.is_empty() {
             return Ok(());
         }
         let mut referrers = draft.referrers().await?;
 
         while let Some(first) = subjects.first() {
-            let unreferenced = subjects.iter().find(|name| referrers.get(*name).is_none_or(BTreeSet::is_empty));
+            let unreferenced = subjects.iter().find(|name| referrers.get(*name).is_none_or(OrdSet::is_empty));
             let name = unreferenced.unwrap_or(first).clone();
             let task = format!("delete the subject \"{name}\"");
-            if let Some(referrer) = referrers.get(&name).and_then(BTreeSet::first) {
+            if let Some(referrer) = referrers.get(&name).and_then(OrdSet::first) {
                 let error = Error::new(Failure::Conflict, format!("\"{referrer}\" references it"))
                     .hint("add it to the file, or first delete the referencing versions with `ottla schema delete`");
                 return Err(self.failed(None, &task, error));
@@ -351,11 +350,11 @@ impl Draft<'_> {
     }
 
     /// Returns, for each subject, the other subjects that reference it.
-    async fn referrers(&mut self) -> Result<BTreeMap<String, BTreeSet<String>>> {
+    async fn referrers(&mut self) -> Result<OrdMap<String, OrdSet<String>>> {
         let stored = read_versions(self.registry).await?;
         let definitions = stored.iter().map(|(key, version)| (key, &version.definition));
 
-        let mut referrers = BTreeMap::<_, BTreeSet<_>>::new();
+        let mut referrers = OrdMap::<_, OrdSet<_>>::new();
         for ((referrer, _), definition) in definitions.chain(&self.unregistered) {
             for reference in &definition.references {
                 let (subject, _) = target_of(reference, referrer);
@@ -379,7 +378,7 @@ impl Schema {
 }
 
 /// Returns the subjects of the keys and values of the topics that have declared records.
-fn encoding_subjects(file: &ClusterFile) -> BTreeSet<String> {
+fn encoding_subjects(file: &ClusterFile) -> OrdSet<String> {
     let filled = file.topics.iter().flatten().filter(|topic| !topic.records.is_empty());
     filled.flat_map(|topic| [format!("{}-key", topic.name), format!("{}-value", topic.name)]).collect()
 }

@@ -1,7 +1,6 @@
 //! Reads the subjects of a registry, and checks a version as the registry would.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_schema::{Budget, Comparison, Direction, Policy, Schema, Strictness};
 use serde::Deserialize;
 use serde_json::Value;
@@ -22,7 +21,7 @@ pub(super) struct Config {
     compatibility_level: Option<String>,
     /// The settings that a file cannot declare.
     #[serde(flatten)]
-    pub(super) others: BTreeMap<String, Value>,
+    pub(super) others: OrdMap<String, Value>,
 }
 
 /// A live version of a subject.
@@ -159,8 +158,8 @@ pub(super) fn target_of(reference: &Reference, referrer: &str) -> VersionKey {
 }
 
 /// Reads the live versions of all subjects.
-pub(super) async fn read_versions(registry: &mut Registry) -> Result<BTreeMap<VersionKey, StoredVersion>> {
-    let mut versions = BTreeMap::new();
+pub(super) async fn read_versions(registry: &mut Registry) -> Result<OrdMap<VersionKey, StoredVersion>> {
+    let mut versions = OrdMap::new();
     for subject in registry.get::<Vec<String>>("/subjects").await? {
         for number in registry.versions(&subject).await? {
             let version = registry.get(&format!("/subjects/{}/versions/{number}", escape(&subject))).await?;

@@ -1,9 +1,8 @@
 //! Plans the topics.
 
-use std::collections::BTreeSet;
-
 use ottla_client::admin::{ConfigResource, NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
+use ottla_collections::OrdSet;
 use ottla_text::shell::Command;
 
 use super::configs::line_of;
@@ -87,7 +86,7 @@ impl<'a> Plan<'a> {
             }
         }
 
-        let declared = BTreeSet::from_iter(topics.iter().map(|it| it.name.as_str()));
+        let declared = OrdSet::from_iter(topics.iter().map(|it| it.name.as_str()));
         for topic in metadata.topics.iter().filter(|it| !is_reserved(it) && !declared.contains(&*it.name)) {
             if scopes.contains(Kind::Topics, &topic.name) {
                 self.show("topic", &topic.name, None, [Some(plural(topic.partitions.len(), "partition")), None]);

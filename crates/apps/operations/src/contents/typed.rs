@@ -4,9 +4,9 @@
 //! read it so, and then it keeps its spelling. Any other scalar is the text that was typed.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 
+use ottla_collections::OrdMap;
 use schemars::{JsonSchema, SchemaGenerator, json_schema};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Error as _, SerializeMap as _};
@@ -23,8 +23,8 @@ pub(super) struct ConfigValue(pub(super) String);
 
 /// The fields of a declared record, each as JSON text.
 #[derive(Debug, Serialize, JsonSchema)]
-#[schemars(with = "BTreeMap<String, Value>", inline, description = "")]
-pub(super) struct RecordFields(pub(super) BTreeMap<String, Box<RawValue>>);
+#[schemars(with = "OrdMap<String, Value>", inline, description = "")]
+pub(super) struct RecordFields(pub(super) OrdMap<String, Box<RawValue>>);
 
 /// Any value of the file. It is serialized as JSON.
 enum Node {
@@ -71,8 +71,8 @@ impl JsonSchema for ConfigValue {
 
 impl<'de> Deserialize<'de> for RecordFields {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut fields = BTreeMap::new();
-        for (name, Spanned { value, defined, .. }) in BTreeMap::<String, Spanned<Node>>::deserialize(deserializer)? {
+        let mut fields = OrdMap::new();
+        for (name, Spanned { value, defined, .. }) in OrdMap::<String, Spanned<Node>>::deserialize(deserializer)? {
             let json = to_raw_value(&value.into_field(&name)).map_err(de::Error::custom)?;
             let original = with_text_from(defined, |text| original_json(text, &json));
             fields.insert(name, original.unwrap_or(json));

@@ -1,10 +1,10 @@
 //! The group whose dead letters are read: which of them are its own, and where its records may be sent.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use ottla_client::admin::{ConfigResource, ConfigSource, GroupType};
 use ottla_client::{Admin, ConsumerRecord, TopicPartition};
+use ottla_collections::OrdSet;
 use ottla_config::group;
 
 use super::headers::{Consumer, ErrorContext, text};
@@ -25,8 +25,8 @@ pub(super) struct Group {
     /// Whether the broker creates that topic with the first dead letter.
     pub(super) is_topic_created_on_demand: bool,
     /// The only partitions to which records are sent.
-    pub(super) consumed: BTreeSet<TopicPartition>,
-    client_ids: BTreeSet<String>,
+    pub(super) consumed: OrdSet<TopicPartition>,
+    client_ids: OrdSet<String>,
 }
 
 /// Whose a record of the dead-letter topic is. Several groups can share the topic.
@@ -56,7 +56,7 @@ impl Group {
 
         // The group may have no offset yet in the partition of a record that failed, so whole topics count.
         let assigned = description.members.iter().flat_map(|member| member.assignment.iter().flatten());
-        let mut topics = BTreeSet::from_iter(assigned.chain(offsets.partitions()).map(|it| Arc::clone(&it.topic)));
+        let mut topics = OrdSet::from_iter(assigned.chain(offsets.partitions()).map(|it| Arc::clone(&it.topic)));
         let metadata = admin.metadata().await?;
         let topic = match topic {
             Some(topic) => topic,
@@ -117,7 +117,7 @@ async fn configured_topic(admin: &Admin, group: &str) -> Result<(String, bool), 
 /// Returns the only topic that has the name which Spring gives to the dead letters of one of `consumed`.
 fn conventional_topic(
     group: &str,
-    consumed: &BTreeSet<Arc<str>>,
+    consumed: &OrdSet<Arc<str>>,
     exists: impl Fn(&str) -> bool,
 ) -> Result<String, Error> {
     let names = consumed.iter().flat_map(|topic| SPRING_SUFFIXES.map(|suffix| format!("{topic}{suffix}")));

@@ -1,9 +1,8 @@
 //! Reads a group's dead letters from their topic.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::admin::{GroupType, TopicDescription};
 use ottla_client::{Admin, ErrorCode, IsolationLevel};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::share::progress_group;
 use ottla_protocol::ids::TopicId;
 
@@ -50,7 +49,7 @@ pub struct DeadLetters {
     /// Whether a limit has ended the read before the last dead letter.
     pub has_more: bool,
     /// Why records are [unreadable](Status::Unreadable).
-    pub warnings: BTreeSet<String>,
+    pub warnings: OrdSet<String>,
     /// Which records of the topic the read has left out, and why. These do not prevent a redrive.
     pub omissions: Vec<String>,
     pub(super) writer: Writer,
@@ -60,9 +59,9 @@ pub struct DeadLetters {
     /// Whether the only item has been [chosen](Self::choose) ahead of others, which the progress cannot record.
     pub(super) is_out_of_order: bool,
     /// The progress of earlier redrives, by partition.
-    pub(super) handled: BTreeMap<i32, i64>,
+    pub(super) handled: OrdMap<i32, i64>,
     /// The offset at which the read ended, by partition.
-    pub(super) ends: BTreeMap<i32, i64>,
+    pub(super) ends: OrdMap<i32, i64>,
 }
 
 impl DeadLetters {
@@ -78,14 +77,14 @@ impl DeadLetters {
             topic: group.topic.clone(),
             items: Vec::new(),
             has_more: false,
-            warnings: BTreeSet::new(),
+            warnings: OrdSet::new(),
             omissions: Vec::new(),
             writer: group.writer,
             all,
             topic_id: None,
             is_out_of_order: false,
             handled: read_progress(admin, &group.id, &group.topic).await?,
-            ends: BTreeMap::new(),
+            ends: OrdMap::new(),
         };
 
         let described = match describe_topic(admin, &group.topic).await? {
@@ -126,7 +125,7 @@ impl DeadLetters {
         let is_ahead =
             self.items[..index].iter().any(|letter| letter.partition == chosen.partition && !letter.is_handled);
         self.is_out_of_order = is_ahead || chosen.is_handled;
-        self.ends = BTreeMap::from([(chosen.partition, chosen.offset.saturating_add(1))]);
+        self.ends = OrdMap::from([(chosen.partition, chosen.offset.saturating_add(1))]);
         self.has_more = false;
 
         if chosen.status != Status::Unreadable {
@@ -151,7 +150,7 @@ impl DeadLetters {
         limit: usize,
     ) -> Result<Option<Box<DeadLetter>>, Error> {
         let mut resolver = Resolver::new(admin, &group.consumed);
-        let mut other_groups = BTreeSet::new();
+        let mut other_groups = OrdSet::new();
         let mut size_bytes = 0;
         let mut next = None;
 
@@ -210,7 +209,7 @@ impl DeadLetters {
     }
 }
 
-pub(super) async fn read_progress(admin: &Admin, group: &str, topic: &str) -> Result<BTreeMap<i32, i64>, Error> {
+pub(super) async fn read_progress(admin: &Admin, group: &str, topic: &str) -> Result<OrdMap<i32, i64>, Error> {
     let id = progress_group(group);
     let offsets = groups::offsets(admin, &id, GroupType::Classic).await.map_err(|error| progress_error(&id, &error))?;
     let of_topic = offsets.committed.into_iter().filter(|(it, _)| *it.topic == *topic);

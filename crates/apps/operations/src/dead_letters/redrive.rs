@@ -1,10 +1,9 @@
 //! Sends the records of dead letters back to their partitions.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_config::broker;
 use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_extension::share::progress_group;
@@ -204,7 +203,7 @@ impl DeadLetters {
             return Ok(());
         }
 
-        let mut offsets: BTreeMap<_, _> = self.ends.clone();
+        let mut offsets: OrdMap<_, _> = self.ends.clone();
         offsets.extend(self.items[count..].iter().rev().map(|it| (it.partition, it.offset)));
 
         let offsets =

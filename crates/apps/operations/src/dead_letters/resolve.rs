@@ -1,9 +1,9 @@
 //! Finds the records that dead letters stand for.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client::{Admin, ErrorCode, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::TopicId;
 
 use super::headers::Source;
@@ -17,17 +17,17 @@ const DUPLICATE_MS: u64 = 600_000;
 /// Finds the source records of dead letters, which it must see in the order of their topic.
 pub(super) struct Resolver<'a> {
     admin: &'a Admin,
-    consumed: &'a BTreeSet<TopicPartition>,
+    consumed: &'a OrdSet<TopicPartition>,
     lookup: Lookup,
-    topic_ids: BTreeMap<Arc<str>, Option<TopicId>>,
+    topic_ids: OrdMap<Arc<str>, Option<TopicId>>,
     /// The timestamp of the last dead letter of each record, or `None` if that dead letter is selected.
-    seen: BTreeMap<RecordId, Option<i64>>,
+    seen: OrdMap<RecordId, Option<i64>>,
 }
 
 impl<'a> Resolver<'a> {
     /// Only the records of `consumed` are read.
-    pub(super) fn new(admin: &'a Admin, consumed: &'a BTreeSet<TopicPartition>) -> Self {
-        Self { admin, consumed, lookup: Lookup::new(admin.clone()), topic_ids: BTreeMap::new(), seen: BTreeMap::new() }
+    pub(super) fn new(admin: &'a Admin, consumed: &'a OrdSet<TopicPartition>) -> Self {
+        Self { admin, consumed, lookup: Lookup::new(admin.clone()), topic_ids: OrdMap::new(), seen: OrdMap::new() }
     }
 
     /// Remembers a dead letter that an earlier redrive has handled, because a later one may duplicate it.
@@ -38,7 +38,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Sets the status and the content of a dead letter. Returns the size of its source record.
-    pub(super) async fn resolve(&mut self, letter: &mut DeadLetter, warnings: &mut BTreeSet<String>) -> usize {
+    pub(super) async fn resolve(&mut self, letter: &mut DeadLetter, warnings: &mut OrdSet<String>) -> usize {
         let Some(source) = letter.source.clone() else { return 0 };
         let found = if !self.consumed.contains(&source.partition) {
             if !letter.names_group {

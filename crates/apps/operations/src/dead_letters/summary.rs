@@ -1,9 +1,8 @@
 //! Describes what a redrive will do.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::Admin;
 use ottla_client::admin::ConfigResource;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::topic;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -34,8 +33,8 @@ impl DeadLetters {
     pub async fn preview(&self, admin: &Admin) -> Result<Preview, Error> {
         self.check(admin).await?;
 
-        let partitions = Vec::from_iter(BTreeSet::from_iter(self.items.iter().filter_map(destination).cloned()));
-        let topics = BTreeSet::from_iter(partitions.iter().map(|it| it.topic.to_string()));
+        let partitions = Vec::from_iter(OrdSet::from_iter(self.items.iter().filter_map(destination).cloned()));
+        let topics = OrdSet::from_iter(partitions.iter().map(|it| it.topic.to_string()));
         let mut summary = self.summarize();
 
         let mut warnings = self.omissions.clone();
@@ -120,7 +119,7 @@ impl DeadLetters {
 
     /// Names every topic that gets a record, however many there are, because the dead letters' writers choose them.
     fn describe_targets(&self) -> String {
-        let mut counts = BTreeMap::<&str, usize>::new();
+        let mut counts = OrdMap::<&str, usize>::new();
         for partition in self.items.iter().filter_map(destination) {
             *counts.entry(&partition.topic).or_default() += 1;
         }

@@ -7,11 +7,11 @@ mod retention;
 mod space;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -279,7 +279,7 @@ impl Impact {
         let located = locate(admin, &Vec::from_iter(partitions.iter().filter(is_online).cloned()), position).await;
         let why = located.values().find_map(|it| Some(it.as_ref().err()?.to_string()));
 
-        let located = BTreeMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));
+        let located = OrdMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));
         let missing = Vec::from_iter(partitions.iter().filter(|it| !located.contains_key(it)));
         if !missing.is_empty() {
             let why = why.unwrap_or_else(|| "no leader".to_owned());
@@ -352,7 +352,7 @@ impl Impact {
         let described = admin.describe_groups(ids).await;
         let types = described.iter().filter_map(|(id, group)| Some((id.clone(), group.as_ref().ok()?.group_type)));
         let mut offsets = groups::offsets_of_each(admin, types.collect()).await;
-        let mut trims = BTreeMap::from_iter(partitions.iter().map(|it| (it.clone(), None)));
+        let mut trims = OrdMap::from_iter(partitions.iter().map(|it| (it.clone(), None)));
         trims.extend(plan.iter().map(|it| (it.topic_partition(), Some(it))));
 
         for (id, group) in described {
@@ -397,13 +397,13 @@ fn affected(
     id: String,
     group: &GroupDescription,
     offsets: &Offsets,
-    trims: &BTreeMap<TopicPartition, Option<&Trim>>,
+    trims: &OrdMap<TopicPartition, Option<&Trim>>,
 ) -> Option<AffectedGroup> {
     // The group may still be at the start of any partition of its topics for which it has no committed offset.
     let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
-    let topics = BTreeSet::from_iter(assigned.chain(offsets.partitions()).map(|it| it.topic.clone()));
+    let topics = OrdSet::from_iter(assigned.chain(offsets.partitions()).map(|it| it.topic.clone()));
     let consumed = trims.keys().filter(|it| topics.contains(&it.topic));
-    let positions = BTreeMap::from_iter(consumed.map(|it| (it, offsets.get(it).unwrap_or(Offset::ZERO))));
+    let positions = OrdMap::from_iter(consumed.map(|it| (it, offsets.get(it).unwrap_or(Offset::ZERO))));
     let unread = positions.iter().filter_map(|(partition, position)| {
         let unread = |it: &Trim| Offset::new(it.new_log_start_offset).distance_from(*position).min(it.deleted_records);
         Some(trims.get(*partition)?.map_or(0, unread))
@@ -417,7 +417,7 @@ fn affected(
 async fn read_sizes(admin: &Admin, partitions: &[TopicPartition]) -> Sizes {
     let mut sizes = partition_sizes(&admin.describe_log_dirs(Some(partitions)).await);
     let topic_of = |partition: &TopicPartition| ConfigResource::Topic(partition.topic.to_string());
-    let topics = BTreeSet::from_iter(partitions.iter().map(topic_of));
+    let topics = OrdSet::from_iter(partitions.iter().map(topic_of));
     let mut tiered = admin.describe_named_configs(Vec::from_iter(topics), &[TIERING.to_owned()]).await;
     tiered.retain(|_, configs| configs.as_ref().is_ok_and(|configs| is_tiered(configs)));
 

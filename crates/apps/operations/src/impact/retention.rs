@@ -1,9 +1,8 @@
 //! The cleanup policies that result from a change of configs.
 
-use std::collections::BTreeMap;
-
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
 use ottla_client::{Admin, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_config::cost;
 use ottla_config::topic::hold::HOLD_ACTIVE_MS;
 use ottla_config::topic::retention::RetentionPolicy;
@@ -15,7 +14,7 @@ use crate::seek::Trim;
 use crate::text::abbreviate;
 
 /// The size of each partition in bytes.
-pub(super) type Sizes = BTreeMap<TopicPartition, u64>;
+pub(super) type Sizes = OrdMap<TopicPartition, u64>;
 
 /// What a topic keeps after the change.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,8 +75,8 @@ pub(super) async fn changed_policies(
     resource: &ConfigResource,
     changes: &[ConfigChange],
     warnings: &mut Vec<String>,
-) -> BTreeMap<Policy, Vec<TopicPartition>> {
-    let mut partitions = BTreeMap::<_, Vec<_>>::new();
+) -> OrdMap<Policy, Vec<TopicPartition>> {
+    let mut partitions = OrdMap::<_, Vec<_>>::new();
     for (name, partition) in metadata.partitions() {
         let is_covered = match resource {
             ConfigResource::Topic(topic) => **topic == *name.topic,
@@ -91,7 +90,7 @@ pub(super) async fn changed_policies(
     }
 
     let topics = Vec::from_iter(partitions.keys().cloned());
-    let mut policies = BTreeMap::<_, Vec<_>>::new();
+    let mut policies = OrdMap::<_, Vec<_>>::new();
     let mut unknown = Vec::new();
     for (topic, entries) in admin.describe_named_configs(topics, &RetentionPolicy::CONFIGS.map(str::to_owned)).await {
         if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {

@@ -1,15 +1,14 @@
 //! The size of the records that a trim deletes, as the partitions' leaders count it.
 
-use std::collections::BTreeMap;
-
 use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_extension::forecast::BytesBelow;
 
 use crate::seek::Trim;
 use crate::units::format_bytes;
 
 /// The bytes that each trim of a plan deletes, where its leader reports them. Apache Kafka does not.
-pub(super) struct DeletedBytes(BTreeMap<TopicPartition, BytesBelow>);
+pub(super) struct DeletedBytes(OrdMap<TopicPartition, BytesBelow>);
 
 /// The space that a trim frees, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

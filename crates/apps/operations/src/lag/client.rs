@@ -1,6 +1,5 @@
 //! Runs the lag collector on an admin client.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -8,6 +7,7 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use ottla_client::admin::{Metadata, Results};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, Target, Timestamp};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_lag::{
     Call, Cluster, Collection, Collector, GroupLag, Leader, Measurement, Now, Progress, ScanPolicy, Topic, Verdict,
 };
@@ -35,7 +35,7 @@ pub struct LagClient {
 struct Snapshot {
     metadata: Metadata,
     /// Why brokers did not respond. The collector keeps only an error code.
-    failures: BTreeMap<NodeId, Error>,
+    failures: OrdMap<NodeId, Error>,
     /// When the first leader was asked for its offsets.
     bounds_requested_at: Option<Instant>,
 }
@@ -85,7 +85,7 @@ impl LagClient {
             return Ok(self.measure_all().await?.items);
         }
 
-        let mut cluster = Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at: None };
+        let mut cluster = Snapshot { metadata, failures: OrdMap::new(), bounds_requested_at: None };
         Ok(self.collect(Collection::monitored_groups(&cluster), &mut cluster).await.groups)
     }
 
@@ -100,7 +100,7 @@ impl LagClient {
     ///
     /// # Errors
     /// Fails if no broker returns the metadata.
-    pub async fn measure(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
+    pub async fn measure(&mut self, ids: &OrdSet<String>) -> Result<Results<String, GroupLag>> {
         self.probe().await;
         self.measure_probed(ids).await
     }
@@ -109,7 +109,7 @@ impl LagClient {
         self.admin = self.admin.avoiding(&responsive::probe_for_report(&self.admin).await);
     }
 
-    async fn measure_probed(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
+    async fn measure_probed(&mut self, ids: &OrdSet<String>) -> Result<Results<String, GroupLag>> {
         let started = Instant::now();
         let mut backoff = FIRST_BACKOFF;
         let mut results = Results::new();
@@ -118,7 +118,7 @@ impl LagClient {
         // The collector never retries, so measure again while a coordinator or a leader is moving.
         loop {
             let mut cluster = match self.admin.metadata().await {
-                Ok(metadata) => Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at },
+                Ok(metadata) => Snapshot { metadata, failures: OrdMap::new(), bounds_requested_at },
                 Err(error) => return if results.is_empty() { Err(error) } else { Ok(results) },
             };
 
@@ -171,7 +171,7 @@ impl LagClient {
         }
 
         let Measurement { groups, errors, .. } = measurement;
-        let mut groups: BTreeMap<_, _> = groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)).collect();
+        let mut groups: OrdMap<_, _> = groups.into_iter().map(|lag| (Arc::clone(&lag.group.id), lag)).collect();
         let mut result = |id: &str, coordinator| match (errors.get(id), cluster.failures.get(&coordinator)) {
             (Some(ErrorCode::NetworkException), Some(failure)) => Err(failure.clone()),
             (Some(code), _) => Err(Error::from(*code)),

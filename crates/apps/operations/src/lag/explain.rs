@@ -1,8 +1,8 @@
 //! Summarizes a group's partitions by their verdict. `ottla-health` decides which verdicts are problems.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_lag::{Advance, GroupLag, Holder, PartitionLag, Trend, Verdict};
 use serde::{Serialize, Serializer};
 
@@ -65,7 +65,7 @@ pub fn explain(lag: &GroupLag) -> Explanation {
     let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Verdict::CaughtUp).collect();
     behind.sort_by_key(|it| Reverse(it.severity()));
 
-    let mut by_verdict = BTreeMap::<_, Vec<_>>::new();
+    let mut by_verdict = OrdMap::<_, Vec<_>>::new();
     for partition in behind {
         by_verdict.entry(partition.conclusive_verdict()).or_default().push(partition);
     }
@@ -90,7 +90,7 @@ pub fn holder_name(lag: &GroupLag, holder: &Holder) -> String {
 /// Builds the finding for partitions that share a verdict. `partitions` must not be empty.
 fn finding(partitions: &[&PartitionLag]) -> Finding {
     let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
-    let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.host)).collect();
+    let owners: OrdSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.host)).collect();
 
     let rates = partitions.iter().try_fold(Rates::default(), |total, partition| {
         let rates = Rates::from(partition.advance?);

@@ -1,8 +1,9 @@
 //! The last hour of each group's lag, and the changes of its membership between measurements.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_lag::GroupLag;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -14,7 +15,7 @@ const MEMBERSHIP_CHANGES_MAX: usize = 20;
 
 /// The histories of up to [`Self::GROUPS_MAX`] groups.
 #[derive(Debug, Default)]
-pub struct History(BTreeMap<Arc<str>, GroupHistory>);
+pub struct History(OrdMap<Arc<str>, GroupHistory>);
 
 /// What the measurements have shown about one group.
 #[derive(Debug, Clone, Default)]
@@ -24,9 +25,9 @@ pub struct GroupHistory {
     /// The recent changes, oldest first.
     pub membership_changes: VecDeque<MembershipChange>,
     /// The topics whose lag the samples include, each with the time at which its lag was last included.
-    topics: BTreeMap<Arc<str>, i64>,
+    topics: OrdMap<Arc<str>, i64>,
     /// The member ids at the last measurement that reached the coordinator.
-    members: Option<BTreeSet<String>>,
+    members: Option<OrdSet<String>>,
 }
 
 /// A group's lag at one time.
@@ -98,7 +99,7 @@ impl GroupHistory {
     }
 
     fn record_members(&mut self, lag: &GroupLag, time_ms: i64) {
-        let members: BTreeSet<_> = lag.group.members.iter().map(|it| it.id.clone()).collect();
+        let members: OrdSet<_> = lag.group.members.iter().map(|it| it.id.clone()).collect();
         if let Some(before) = &self.members {
             for id in before.difference(&members).chain(members.difference(before)) {
                 if self.membership_changes.len() == MEMBERSHIP_CHANGES_MAX {

@@ -1,10 +1,10 @@
 //! What blocks a takeover, and what would behave differently afterwards.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::Path;
 
 use ottla_client::admin::{ConfigEntry, ConfigSource};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::{broker, topic};
 use ottla_health::{Kind, Subject};
 use serde::Serialize;
@@ -55,7 +55,7 @@ pub struct Finding {
 }
 
 #[derive(Default)]
-struct Findings(BTreeMap<(Severity, &'static str, String), BTreeSet<String>>);
+struct Findings(OrdMap<(Severity, &'static str, String), OrdSet<String>>);
 
 pub(super) fn find(snapshot: &Snapshot, support: &dyn NodeSupport, properties: Option<&Path>) -> Vec<Finding> {
     let mut found = Findings::default();

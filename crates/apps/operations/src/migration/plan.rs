@@ -1,8 +1,7 @@
 //! The steps of a migration, as in `docs/operate/migrate.md`.
 
-use std::collections::BTreeSet;
-
 use ottla_client::NodeId;
+use ottla_collections::OrdSet;
 use serde::Serialize;
 
 use super::snapshot::{Snapshot, is_ottla};
@@ -55,9 +54,9 @@ impl Plan {
     /// The active controller comes last, so that the quorum elects a new leader only once.
     pub(super) fn takeover(snapshot: &Snapshot) -> Self {
         let quorum = snapshot.quorum.as_ref();
-        let voters = BTreeSet::from_iter(quorum.iter().flat_map(|it| &it.voters).map(|it| it.id));
+        let voters = OrdSet::from_iter(quorum.iter().flat_map(|it| &it.voters).map(|it| it.id));
         let observers = quorum.iter().flat_map(|it| &it.observers).map(|it| it.id);
-        let ids = BTreeSet::from_iter(snapshot.brokers.keys().chain(&voters).copied().chain(observers));
+        let ids = OrdSet::from_iter(snapshot.brokers.keys().chain(&voters).copied().chain(observers));
 
         let node = |id: NodeId| {
             let role = match snapshot.brokers.get(&id) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join3;
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata, Quorum};
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_collections::OrdMap;
 use ottla_health::Problem;
 
 use crate::health;
@@ -15,7 +16,7 @@ pub(super) struct Snapshot {
     /// `None` if the cluster has no KRaft quorum, or if it could not be read.
     pub(super) quorum: Option<Quorum>,
     /// The configs of each live broker. They are empty if they could not be read.
-    pub(super) brokers: BTreeMap<NodeId, Vec<ConfigEntry>>,
+    pub(super) brokers: OrdMap<NodeId, Vec<ConfigEntry>>,
     pub(super) topics: Vec<Topic>,
     pub(super) health: Vec<Problem>,
     /// What could not be read, and why.

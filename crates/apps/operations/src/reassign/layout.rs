@@ -1,10 +1,11 @@
 //! Reads the planner's input from a cluster, and turns its output into a [`Plan`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use futures_util::future::join;
 use ottla_client::admin::{LogDir, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::balancer::BalancerStatus;
 use ottla_extension::status::{BrokerCondition, BrokerStatus};
 use ottla_planner::{
@@ -172,7 +173,7 @@ impl Layout {
 
         let replication_factor = placement.replicas.len().max(goals.min_replicas);
         let open = self.inner.brokers.iter().filter(|(_, it)| it.is_last_resort()).map(|(id, _)| id);
-        let hosts = BTreeSet::from_iter(open.chain(&placement.replicas).filter(|id| !goals.evacuate.contains_key(id)));
+        let hosts = OrdSet::from_iter(open.chain(&placement.replicas).filter(|id| !goals.evacuate.contains_key(id)));
         let brokers = hosts.len();
         Err(PlanError::TooFewBrokers { partition, replication_factor, brokers })
     }
@@ -211,7 +212,7 @@ impl Layout {
     /// Returns the plan for some partition indexes, each with its new replicas and the reason.
     fn plan_of(&self, changes: impl Iterator<Item = (usize, Vec<i32>, Option<String>)>) -> Plan {
         let live = self.inner.brokers.keys().filter(|id| self.status(**id).is_running());
-        let mut loads = BTreeMap::from_iter(live.map(|id| (*id, BrokerLoad::default())));
+        let mut loads = OrdMap::from_iter(live.map(|id| (*id, BrokerLoad::default())));
 
         let mut targets = Vec::from_iter(self.inner.partitions.iter().map(|it| it.replicas.clone()));
         let mut moves = Vec::new();

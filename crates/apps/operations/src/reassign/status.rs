@@ -1,10 +1,9 @@
 //! How far each running move has come, and whether its throttle lets it finish.
 
-use std::collections::BTreeMap;
-
 use futures_util::future::join;
 use ottla_client::admin::{LogDir, Results};
 use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_collections::OrdMap;
 use serde::Serialize;
 
 use super::plan::Move;
@@ -73,9 +72,9 @@ impl MoveStatus {
 #[derive(Default)]
 struct Replicas {
     /// The size of the replica on each broker, in bytes.
-    sizes: BTreeMap<TopicPartition, BTreeMap<i32, u64>>,
+    sizes: OrdMap<TopicPartition, OrdMap<i32, u64>>,
     /// The leader, and the bytes per second that producers write to it.
-    writes: BTreeMap<TopicPartition, (i32, u64)>,
+    writes: OrdMap<TopicPartition, (i32, u64)>,
 }
 
 impl Replicas {
@@ -106,8 +105,8 @@ fn set_needed_rates(statuses: &mut [MoveStatus], replicas: &Replicas) {
         replicas.writes.get(&running.topic_partition()).copied()
     };
 
-    let mut sent = BTreeMap::<i32, u64>::new();
-    let mut fetched = BTreeMap::<i32, u64>::new();
+    let mut sent = OrdMap::<i32, u64>::new();
+    let mut fetched = OrdMap::<i32, u64>::new();
     for MoveStatus { running, .. } in &*statuses {
         let Some((leader, rate)) = writes_of(running) else { continue };
         let followers = (running.from.len() + running.added().count()).saturating_sub(1);

@@ -1,11 +1,11 @@
 //! The batches of one fetch response, with the outcomes of their transactions.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bytes::Bytes;
 use ottla_client::IsolationLevel;
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::records::{BatchError, Records, batches};
 
@@ -43,7 +43,7 @@ impl Chunk {
         let mut upcoming: Vec<_> = data.aborted_transactions.iter().flatten().collect();
         upcoming.sort_by_key(|it| Reverse(it.first_offset));
 
-        let mut aborting = BTreeSet::new();
+        let mut aborting = OrdSet::new();
         for batch in batches(bytes) {
             let batch = match batch {
                 Ok(batch) => batch,

@@ -4,11 +4,11 @@
 //! leaves have offsets too. So the batches in between are fetched, and the work is proportional to the distance. Only
 //! a batch with gaps is decompressed.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use futures_util::future::join_all;
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_protocol::records::BatchView;
 
 use super::chunk::{Batch, Chunk};
@@ -21,7 +21,7 @@ use crate::offsets::{self, Located, Position};
 const CONCURRENT_PARTITIONS_MAX: usize = 16;
 
 /// The outcome of a lookup in each partition.
-pub(crate) type Locations = BTreeMap<TopicPartition, Result<Located, ReadError>>;
+pub(crate) type Locations = OrdMap<TopicPartition, Result<Located, ReadError>>;
 
 /// Looks up a position in each partition. A negative shift counts back from the end of the log as `isolation` sees it,
 /// and a positive one from its start.
@@ -61,7 +61,7 @@ pub(crate) async fn shift(
     records: i64,
     isolation: IsolationLevel,
 ) -> Locations {
-    let mut topics = BTreeMap::new();
+    let mut topics = OrdMap::new();
     let mut starts = Vec::new();
     for (partition, location) in &mut locations {
         let Ok(origin) = location.clone() else { continue };

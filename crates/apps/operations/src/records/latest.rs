@@ -1,7 +1,6 @@
 //! Recognizes the latest record of each key, in a partition that is read from its end.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::records::Record;
 
 /// Bounds the memory for the keys of all partitions in one scan.
@@ -13,7 +12,7 @@ const ENTRY_BYTES: usize = 64;
 /// The offset of the latest record of each key that has been seen.
 #[derive(Debug, Default)]
 pub(super) struct LatestOffsets {
-    offsets: BTreeMap<Box<[u8]>, i64>,
+    offsets: OrdMap<Box<[u8]>, i64>,
     size_bytes: usize,
 }
 

@@ -1,9 +1,9 @@
 //! Reads individual records by their offsets.
 
-use std::collections::BTreeMap;
 use std::slice;
 
 use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_lag::LogBounds;
 
 use super::cursor::{BUFFERED_BYTES_MAX, Cursor};
@@ -42,12 +42,12 @@ pub(crate) struct Lookup {
     admin: Admin,
     matcher: Matcher,
     /// A partition that cannot be opened keeps its error, so that it delays only its first lookup.
-    partitions: BTreeMap<TopicPartition, Result<(Cursor, LogBounds), ReadError>>,
+    partitions: OrdMap<TopicPartition, Result<(Cursor, LogBounds), ReadError>>,
 }
 
 impl Lookup {
     pub(crate) fn new(admin: Admin) -> Self {
-        Self { admin, matcher: Matcher::accepting_all(), partitions: BTreeMap::new() }
+        Self { admin, matcher: Matcher::accepting_all(), partitions: OrdMap::new() }
     }
 
     /// Returns the record at `offset`, or `None` if the log has none there. That includes records that were appended

@@ -1,12 +1,13 @@
 //! Merges the matches of a topic's partitions by their time of [arrival](super::arrival).
 
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, join};
 use ottla_client::admin::{OffsetSpec, Probe};
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, PartitionId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 
 use super::Versions;
 use super::count::{Locations, locate};
@@ -51,7 +52,7 @@ pub enum Origin {
         partition: Option<i32>,
     },
     /// Scans these offsets, by partition index. Pass [`Coverage::remaining`] to continue an earlier scan.
-    Ranges(BTreeMap<i32, Range<i64>>),
+    Ranges(OrdMap<i32, Range<i64>>),
 }
 
 /// The result of [`Scan::step`].

@@ -3,11 +3,11 @@
 //! It uses only the REST API, because hosted registries do not expose their topic. Records carry schema ids, so an id that
 //! means something else in the destination is an error. A subject is in `IMPORT` mode only while it is written.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use hyper::Method;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::wire::SchemaKey;
 use serde::Deserialize as _;
 use serde::de::IgnoredAny;
@@ -33,9 +33,9 @@ type Name = (String, i32);
 pub struct Import {
     source: Registry,
     /// The versions that are known to be in the destination, so that they are not read again.
-    copied: BTreeSet<Name>,
+    copied: OrdSet<Name>,
     /// The highest id that each of the source's contexts is known to have issued, by the prefix of its subjects.
-    max_ids: BTreeMap<String, i32>,
+    max_ids: OrdMap<String, i32>,
 }
 
 /// What an import would change.
@@ -44,7 +44,7 @@ pub struct ImportPlan {
     /// The number of the source's subjects.
     pub subjects: usize,
     /// The versions that the destination lacks.
-    missing: BTreeMap<Name, Version>,
+    missing: OrdMap<Name, Version>,
     /// The versions that are deleted in the source, but not yet in the destination.
     deletions: Vec<Name>,
     /// The versions that only the destination has, and that may be its own, in words.
@@ -111,7 +111,7 @@ impl ImportPlan {
         names.sort_by_key(|name| (self.missing[*name].entry.id, name.1));
 
         let mut ordered = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         let mut stack = Vec::from_iter(names.into_iter().rev().map(|name| (name, false)));
         while let Some((name, is_expanded)) = stack.pop() {
             if is_expanded {
@@ -134,7 +134,7 @@ impl Import {
     #[must_use]
     pub fn new(source: Registry) -> Self {
         let source = Registry { pacer: Some(Pacer::default()), ..source };
-        Self { source, copied: BTreeSet::new(), max_ids: BTreeMap::from([(context_prefix(""), 0)]) }
+        Self { source, copied: OrdSet::new(), max_ids: OrdMap::from([(context_prefix(""), 0)]) }
     }
 
     /// Compares the registries.
@@ -147,7 +147,7 @@ impl Import {
 
         // A subject that the source has deleted permanently is no longer listed.
         let copied_subjects = self.copied.iter().map(|(subject, _)| subject.clone());
-        for subject in &BTreeSet::from_iter(copied_subjects.chain(names.iter().cloned())) {
+        for subject in &OrdSet::from_iter(copied_subjects.chain(names.iter().cloned())) {
             let original = versions(&mut self.source, subject).await?;
             let copy = versions(destination, subject).await?;
 

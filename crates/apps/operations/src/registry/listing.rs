@@ -1,7 +1,6 @@
 //! Lists subjects, versions and modes completely, although registries cut their lists short without a sign.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -29,8 +28,8 @@ pub(super) async fn subjects(registry: &mut Registry) -> Result<Vec<String>> {
 }
 
 /// Ends at a page that adds nothing, because a registry may apply a lower limit, or ignore both parameters.
-async fn read_pages(registry: &mut Registry, filter: &str) -> Result<BTreeSet<String>> {
-    let mut subjects = BTreeSet::new();
+async fn read_pages(registry: &mut Registry, filter: &str) -> Result<OrdSet<String>> {
+    let mut subjects = OrdSet::new();
     loop {
         let offset = subjects.len();
         let path = format!("/subjects?deleted=true&offset={offset}&limit={PAGE_SUBJECTS}{filter}");

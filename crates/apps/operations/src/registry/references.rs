@@ -1,7 +1,8 @@
 //! Fetches the schemas that a schema depends on, and parses it.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 
+use ottla_collections::OrdMap;
 use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES};
 use ottla_schema::{Schema, Strictness};
 
@@ -10,7 +11,7 @@ use super::{
 };
 
 /// Schemas that are about to be registered, by subject and version.
-pub type Unregistered = BTreeMap<(String, i32), Definition>;
+pub type Unregistered = OrdMap<(String, i32), Definition>;
 
 /// A step of the depth-first traversal of the references.
 enum Step {

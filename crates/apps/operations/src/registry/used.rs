@@ -5,10 +5,11 @@
 //! that keeps the frequent ids.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_schema::wire::{Framed, SchemaKey};
 
 use super::Field;
@@ -19,7 +20,7 @@ const MAX_IDS: usize = 4096;
 /// The schemas that records seem to use.
 #[derive(Debug, Default)]
 pub struct UsedSchemas {
-    counts: BTreeMap<(Arc<str>, Field), HashMap<SchemaKey, u64>>,
+    counts: OrdMap<(Arc<str>, Field), HashMap<SchemaKey, u64>>,
 }
 
 impl UsedSchemas {

@@ -1,9 +1,9 @@
 //! Issues and renews the node's certificate.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use ottla_collections::OrdSet;
 use ottla_tls::generate::Authority;
 use ottla_tls::rustls::client::verify_server_name;
 use ottla_tls::rustls::pki_types::CertificateDer;
@@ -23,7 +23,7 @@ const RENEWAL_PERIOD: Duration = Duration::from_secs(90 * DAY_SECONDS);
 const BACKDATING: Duration = Duration::from_secs(60 * 60);
 
 /// Issues a certificate for `names` if the one in `dir` is missing, is unusable, expires soon or lacks a name.
-pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
+pub(super) fn renew(dir: &Path, authority: &Authority, mut names: OrdSet<String>) -> anyhow::Result<()> {
     // Drop names that no client could verify. For example, a machine's host name is not always a valid DNS name.
     names.retain(|name| server_name(name).is_ok());
 
@@ -40,7 +40,7 @@ pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<Strin
     Ok(())
 }
 
-fn has_names(path: &Path, names: &BTreeSet<String>) -> bool {
+fn has_names(path: &Path, names: &OrdSet<String>) -> bool {
     CertificateDer::from_pem_file(path).is_ok_and(|der| names.iter().all(|name| has_name(&der, name)))
 }
 

@@ -15,11 +15,11 @@ pub(crate) mod properties;
 pub(crate) mod successor;
 pub(crate) mod upkeep;
 
-use std::collections::BTreeSet;
 use std::path::{self, Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, ensure};
 use ottla_cli::OwnCluster;
+use ottla_collections::OrdSet;
 use ottla_operations::profiles::format_properties;
 use ottla_server::Addresses;
 use ottla_server::config::{NodeConfig, Sources};
@@ -50,7 +50,7 @@ pub(crate) struct Secure {
     /// `--join-bundle`.
     given_bundle: Option<PathBuf>,
     /// The host names and addresses that the certificate must list.
-    names: Mutex<BTreeSet<String>>,
+    names: Mutex<OrdSet<String>>,
     is_temporary: bool,
 }
 

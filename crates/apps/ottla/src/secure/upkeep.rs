@@ -2,10 +2,10 @@
 //!
 //! Each round starts from the files, and brings the nodes in line with them. So a crash needs no repair.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use ottla_collections::OrdSet;
 use ottla_operations::text::abbreviate;
 use ottla_server::RunningNode;
 use ottla_server::config::NodeConfig;
@@ -26,14 +26,14 @@ pub(crate) struct Upkeep<'a> {
     stage: Stage,
     rejected_calls: u64,
     /// What the last round has logged, so that a lasting state is logged once.
-    reported: BTreeSet<String>,
+    reported: OrdSet<String>,
 }
 
 impl<'a> Upkeep<'a> {
     pub(crate) fn new(secure: &'a Secure, node: &NodeConfig) -> Self {
         let mut rounds = tokio::time::interval(Duration::from_millis(node.security.reload_interval_ms.into()));
         rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { secure, rounds, stage: secure.credentials.bundle.stage(), rejected_calls: 0, reported: BTreeSet::new() }
+        Self { secure, rounds, stage: secure.credentials.bundle.stage(), rejected_calls: 0, reported: OrdSet::new() }
     }
 
     /// Waits until a round is due. Without `upkeep`, that is never.
@@ -47,7 +47,7 @@ impl<'a> Upkeep<'a> {
     pub(crate) async fn run(&mut self, nodes: &[&RunningNode]) {
         let Some(first) = nodes.first() else { return };
 
-        let mut warnings = BTreeSet::from_iter(self.check_callers(first));
+        let mut warnings = OrdSet::from_iter(self.check_callers(first));
         if let Err(error) = self.update(nodes, &mut warnings).await {
             warnings.insert(format!("Cannot update this node's credentials: {error:#}"));
         }
@@ -58,7 +58,7 @@ impl<'a> Upkeep<'a> {
         self.reported = warnings;
     }
 
-    async fn update(&mut self, nodes: &[&RunningNode], warnings: &mut BTreeSet<String>) -> anyhow::Result<()> {
+    async fn update(&mut self, nodes: &[&RunningNode], warnings: &mut OrdSet<String>) -> anyhow::Result<()> {
         let dir = &self.secure.dir;
         let mut bundle = Bundle::read(&dir.join(CLUSTER_SECRETS))?.context("the file cluster.secrets is missing")?;
 

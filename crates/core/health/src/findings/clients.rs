@@ -1,9 +1,9 @@
 //! The clients that have a problem in common.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_text::abbreviate;
 use ottla_usage::Client;
 
@@ -17,9 +17,9 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 #[derive(Default)]
 pub(crate) struct Clients {
     pub(crate) user: String,
-    pub(crate) ids: BTreeSet<String>,
+    pub(crate) ids: OrdSet<String>,
     /// The groups that the problem concerns.
-    pub(crate) groups: BTreeSet<Arc<str>>,
+    pub(crate) groups: OrdSet<Arc<str>>,
     /// Whether any of them has done no useful work since the problem occurred.
     pub(crate) is_stuck: bool,
 }

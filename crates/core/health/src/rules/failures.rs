@@ -4,9 +4,9 @@
 //! later request shows whether it has been fixed. An error therefore counts for a short time in any case, and for
 //! longer unless the client shows a sign of recovery: a successful write or read, or a new connection.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::clients::CONSOLE_CLIENT_ID;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
@@ -84,7 +84,7 @@ struct Affected {
 }
 
 pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
-    let mut by_cause = BTreeMap::<(&str, Cause), Affected>::new();
+    let mut by_cause = OrdMap::<(&str, Cause), Affected>::new();
     for client in clients.iter().filter(|client| !is_run_by_console(client)) {
         for (cause, error) in current_failures(client) {
             let first = || Affected { clients: Clients::only(client), example: error.clone(), age_ms: i64::MAX };
@@ -291,14 +291,14 @@ fn with_age(mut problem: Problem, age_ms: i64) -> Problem {
 }
 
 pub(super) fn check_logins(logins: &[FailedLogin], problems: &mut Vec<Problem>) {
-    let mut by_user = BTreeMap::<_, Vec<_>>::new();
+    let mut by_user = OrdMap::<_, Vec<_>>::new();
     for login in logins.iter().filter(|login| counts(login.age_ms, login.has_succeeded_since)) {
         by_user.entry((&login.listener, &login.user)).or_default().push(login);
     }
 
     for ((listener, user), failures) in by_user {
         let latest = failures.iter().min_by_key(|login| login.age_ms).expect("each entry has a failure");
-        let addresses = BTreeSet::from_iter(failures.iter().map(|login| login.address.clone()));
+        let addresses = OrdSet::from_iter(failures.iter().map(|login| login.address.clone()));
         let problem = Problem::new(FailedLogins {
             listener: listener.clone(),
             user: user.clone(),

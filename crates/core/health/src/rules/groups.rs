@@ -1,10 +1,10 @@
 //! The rules for the lag of groups.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_extension::activity::STALL_THRESHOLD_MS;
 use ottla_extension::problem::{NodeProblem, StuckProblem};
 use ottla_lag::{Group, GroupLag, PartitionLag, TransactionStatus, Verdict};
@@ -41,7 +41,7 @@ pub fn of_group(lag: &GroupLag) -> Vec<Problem> {
     // That problem's remedy includes the steps for a stopped group, after the one that saves its records.
     let is_expiring = problems.iter().any(|problem| problem.kind == Kind::ExpiringRecords);
 
-    let mut by_condition = BTreeMap::<Condition, Vec<PartitionLag>>::new();
+    let mut by_condition = OrdMap::<Condition, Vec<PartitionLag>>::new();
     // Consumers that assign themselves partitions commit without being members.
     let is_committing = lag.partitions.iter().any(|partition| partition.advance.is_some());
     let is_restarting = lag.partitions.iter().any(|partition| partition.verdict == Verdict::StuckAtOffset);
@@ -75,7 +75,7 @@ pub fn of_group(lag: &GroupLag) -> Vec<Problem> {
 
 /// Returns one problem for each group that the leaders report as stuck.
 pub(super) fn of_stuck_groups(snapshot: &Snapshot) -> Vec<Problem> {
-    let mut by_group = BTreeMap::<_, BTreeMap<_, _>>::new();
+    let mut by_group = OrdMap::<_, OrdMap<_, _>>::new();
     for (_, report) in &snapshot.reports {
         let NodeProblem::GroupStuck(StuckProblem { group, name, offset }) = report else { continue };
         let partition = TopicPartition { topic: Arc::clone(&name.topic), partition: name.partition };

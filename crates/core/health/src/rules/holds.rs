@@ -1,8 +1,8 @@
 //! Combines the brokers' reports of held retention into one problem for each topic.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
+use ottla_collections::OrdMap;
 use ottla_extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
 use ottla_protocol::ids::NodeId;
@@ -12,7 +12,7 @@ use crate::problem::Problem;
 use crate::snapshot::Snapshot;
 
 pub(super) fn check(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
-    let mut by_topic = BTreeMap::<&str, Vec<(&HoldProblem, HoldStage)>>::new();
+    let mut by_topic = OrdMap::<&str, Vec<(&HoldProblem, HoldStage)>>::new();
     for (node, report) in &snapshot.reports {
         if let NodeProblem::RetentionHold(hold) = report
             && let Some(stage) = stage_of(*node, hold)

@@ -1,9 +1,9 @@
 //! The rules for leaders, ISRs and replication factors.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_extension::status::LeaderRank;
 use ottla_protocol::ids::NodeId;
@@ -66,9 +66,9 @@ fn group_by_condition(
     snapshot: &Snapshot,
     outage: &Outage,
     partitions: &[&Partition],
-) -> BTreeMap<Condition, Vec<TopicPartition>> {
-    let mut by_condition = BTreeMap::<Condition, Vec<TopicPartition>>::new();
-    let mut stopped_topics = BTreeSet::new();
+) -> OrdMap<Condition, Vec<TopicPartition>> {
+    let mut by_condition = OrdMap::<Condition, Vec<TopicPartition>>::new();
+    let mut stopped_topics = OrdSet::new();
     for partition in partitions {
         for condition in conditions(snapshot, outage, partition) {
             if condition.stops_writes() {
@@ -170,8 +170,8 @@ fn has_misplaced_leader(snapshot: &Snapshot, partition: &Partition) -> bool {
 
 /// Finds the topics that need every replica of one of their partitions. `partitions` are sorted by topic.
 fn check_redundancy(snapshot: &Snapshot, partitions: &[&Partition], problems: &mut Vec<Problem>) {
-    let mut too_strict = BTreeMap::<usize, Vec<Arc<str>>>::new();
-    let mut too_few = BTreeMap::<(usize, usize), Vec<Arc<str>>>::new();
+    let mut too_strict = OrdMap::<usize, Vec<Arc<str>>>::new();
+    let mut too_few = OrdMap::<(usize, usize), Vec<Arc<str>>>::new();
     for of_topic in partitions.chunk_by(|a, b| a.name.topic == b.name.topic) {
         let topic = Arc::clone(&of_topic[0].name.topic);
         let min_isr = of_topic[0].min_isr.unwrap_or(1);

@@ -1,8 +1,8 @@
 //! The rules for a group's history of rebalances.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_extension::rebalance::Rebalance;
 
 use crate::findings::rebalances::{PollTimeouts, RepeatedRebalances};
@@ -21,7 +21,7 @@ const MIN_QUIET_MS: i64 = 30_000;
 #[must_use]
 pub fn of_rebalances(group: &Arc<str>, history: &[Rebalance], now_ms: i64) -> Option<Problem> {
     let mut timeouts = Vec::new();
-    let mut by_trigger = BTreeMap::<_, Vec<_>>::new();
+    let mut by_trigger = OrdMap::<_, Vec<_>>::new();
     for rebalance in history {
         let age_ms = age_ms(rebalance, now_ms);
         if let Some(timeout) = &rebalance.poll_timeout {

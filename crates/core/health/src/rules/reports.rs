@@ -1,9 +1,9 @@
 //! The rules for what nodes report about themselves.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_extension::mirror::MirrorStatus;
 use ottla_extension::problem::{
     BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
@@ -51,7 +51,7 @@ pub fn of_reports(snapshot: &Snapshot) -> Vec<Problem> {
 
 /// Returns one problem for each topic and cause, because a crash affects many partitions alike.
 fn of_losses(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
-    let mut by_topic = BTreeMap::<_, Vec<_>>::new();
+    let mut by_topic = OrdMap::<_, Vec<_>>::new();
     let mut latest = Timestamp::default();
     for (_, report) in &snapshot.reports {
         if let NodeProblem::RecordsLost { name, loss } = report {
@@ -69,7 +69,7 @@ fn of_losses(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
 /// A snapshot, with an index of the partitions that a report is judged with.
 struct Reports<'a> {
     snapshot: &'a Snapshot,
-    partitions: BTreeMap<&'a TopicPartition, &'a Partition>,
+    partitions: OrdMap<&'a TopicPartition, &'a Partition>,
 }
 
 impl<'a> Reports<'a> {

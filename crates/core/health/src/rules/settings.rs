@@ -1,7 +1,6 @@
 //! The rules for the settings of clients. They describe a client's latest activity, even if it has left since.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_usage::{Client, ProducedTopic};
 
 use super::failures::FAILURE_WINDOW_MS;
@@ -20,7 +19,7 @@ const COMPRESSION_BYTES_PER_SECOND: f64 = 1_048_576.0;
 
 pub(super) fn check(clients: &[Client], problems: &mut Vec<Problem>) {
     let writes = clients.iter().flat_map(|client| &client.produces);
-    let transactional_topics = BTreeSet::from_iter(writes.filter(|it| it.is_transactional).map(|it| &it.topic));
+    let transactional_topics = OrdSet::from_iter(writes.filter(|it| it.is_transactional).map(|it| &it.topic));
 
     for client in clients {
         if client.last_throttled_ms >= Some(client.last_seen_ms - THROTTLING_WINDOW_MS) {

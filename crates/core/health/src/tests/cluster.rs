@@ -1,8 +1,7 @@
 //! The problems of nodes, storage, partitions and the backup.
 
-use std::collections::BTreeSet;
-
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdSet;
 use ottla_extension::loss::{Loss, LossCause};
 use ottla_extension::problem::{
     Awaited, BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
@@ -134,8 +133,8 @@ impl Cluster {
     }
 
     /// Returns the topics that are the subjects of any of `kinds`, or whose partitions are.
-    fn topics_with(&self, kinds: &[Kind]) -> BTreeSet<String> {
-        let mut topics = BTreeSet::new();
+    fn topics_with(&self, kinds: &[Kind]) -> OrdSet<String> {
+        let mut topics = OrdSet::new();
         for problem in self.health().all().filter(|problem| kinds.contains(&problem.kind)) {
             for subject in &problem.subjects {
                 if let Subject::Topic { topic } | Subject::Partition { topic, .. } = subject {
@@ -146,11 +145,11 @@ impl Cluster {
         topics
     }
 
-    fn topics_at_risk(&self) -> BTreeSet<String> {
+    fn topics_at_risk(&self) -> OrdSet<String> {
         self.topics_with(&[Kind::TooFewReplicas, Kind::MinIsrTooHigh, Kind::AtMinIsr])
     }
 
-    fn stopped_topics(&self) -> BTreeSet<String> {
+    fn stopped_topics(&self) -> OrdSet<String> {
         self.topics_with(&[Kind::OfflinePartitions, Kind::UnderMinIsr])
     }
 }
@@ -596,14 +595,14 @@ fn exactly_the_topics_that_the_loss_of_one_node_would_stop_are_named_beforehand(
         }
     }
 
-    let mut would_stop = BTreeSet::new();
+    let mut would_stop = OrdSet::new();
     for id in all {
         would_stop.extend(cluster.clone().kill(id).stopped_topics());
     }
 
     let stopped = cluster.stopped_topics();
-    let at_risk = &cluster.topics_at_risk() - &stopped;
-    assert_eq!(at_risk, &would_stop - &stopped);
+    let at_risk = OrdSet::from_iter(cluster.topics_at_risk().difference(&stopped).cloned());
+    assert_eq!(at_risk, OrdSet::from_iter(would_stop.difference(&stopped).cloned()));
     for topic in ["1-min-1-isr-1", "2-min-2-isr-2", "3-min-3-isr-3", "3-min-5-isr-3", "3-min-2-isr-2", "3-min-1-isr-1"]
     {
         assert!(at_risk.contains(&format!("replicas-{topic}")) && at_risk.contains(&format!("__replicas-{topic}")));
@@ -613,7 +612,7 @@ fn exactly_the_topics_that_the_loss_of_one_node_would_stop_are_named_beforehand(
 
 #[test]
 fn one_weak_partition_puts_its_topic_at_risk() {
-    let named = BTreeSet::from(["orders".to_owned()]);
+    let named = OrdSet::from(["orders".to_owned()]);
     assert_eq!(orders().partition("orders", &[2], 2).topics_at_risk(), named);
 
     let unknown_min_isr = Cluster::of(3).partition("orders", &[2], 1).with(|partition| partition.min_isr = None);

@@ -4,6 +4,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
@@ -27,10 +28,10 @@ const LOOKUPS: [(OffsetSpec, IsolationLevel); 3] = [
 /// Reads the bounds of one leader's partitions.
 #[derive(Debug, Default)]
 pub(crate) struct BoundsQuery {
-    pending: BTreeMap<TopicPartition, Option<LeaderEpoch>>,
+    pending: OrdMap<TopicPartition, Option<LeaderEpoch>>,
     /// The results of the lookups so far, for the first of the pending partitions.
     listed: Vec<BTreeMap<TopicPartition, Result<Option<Offset>, ErrorCode>>>,
-    results: BTreeMap<TopicPartition, Result<LogBounds, ErrorCode>>,
+    results: OrdMap<TopicPartition, Result<LogBounds, ErrorCode>>,
 }
 
 pub(crate) fn queries(groups: &mut [GroupLag]) -> Queries<BoundsQuery> {

@@ -1,11 +1,11 @@
 //! Reads the records that share groups have in flight, which only Ottla's leaders report (ADR 0038).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use core::mem::replace;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::report::{Report as _, SharePartitionsRequest};
 use ottla_extension::share::Delivery;
 use ottla_protocol::ids::Offset;
@@ -17,10 +17,10 @@ use crate::query::{Queries, Query, Reply};
 /// Reads the share-partitions of one leader.
 #[derive(Debug, Default)]
 pub(crate) struct DeliveryQuery {
-    groups: BTreeSet<Arc<str>>,
+    groups: OrdSet<Arc<str>>,
     is_sent: bool,
     /// `None` unless the leader has sent its report.
-    loaded: Option<BTreeMap<(Arc<str>, TopicPartition), Delivery>>,
+    loaded: Option<OrdMap<(Arc<str>, TopicPartition), Delivery>>,
 }
 
 pub(crate) fn queries(groups: &[GroupLag]) -> Queries<DeliveryQuery> {

@@ -1,11 +1,11 @@
 //! Reads groups from their coordinator, using the same requests as `kafka-consumer-groups --describe`.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::rebalance::Restarts;
 use ottla_extension::tags::{BRIEF_RESPONSE_TAG, IDLE_TAG, MONITORED_GROUPS_TAG, RESTARTS_TAG, UNMONITORED_GROUPS_TAG};
 use ottla_protocol::ErrorCode;
@@ -22,7 +22,7 @@ const GROUPS_PER_REQUEST: usize = 100;
 /// The error of the groups that did not fit into a brief response. They are requested again.
 const POSTPONED: ErrorCode = ErrorCode::MessageTooLarge;
 
-type Results<T> = BTreeMap<String, Result<T, ErrorCode>>;
+type Results<T> = OrdMap<String, Result<T, ErrorCode>>;
 
 /// Reads the groups of one coordinator.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub(crate) struct GroupQuery {
     /// is still loading its groups.
     pub(crate) unmonitored: Option<u64>,
     /// The index of each listed group. Ottla lists the groups without members first, in the order of their priority.
-    pub(crate) indexes: BTreeMap<String, usize>,
+    pub(crate) indexes: OrdMap<String, usize>,
     /// The groups that are finished. Each named or listed group gets a result.
     pub(crate) results: Results<(GroupDescription, Offsets)>,
 }
@@ -49,19 +49,19 @@ enum Task {
     },
     /// Describes groups as the type at this index of [`GroupType::ALL`].
     Describe(usize, Vec<String>),
-    FetchOffsets(BTreeMap<String, GroupDescription>),
-    FetchShareOffsets(BTreeMap<String, GroupDescription>),
+    FetchOffsets(OrdMap<String, GroupDescription>),
+    FetchShareOffsets(OrdMap<String, GroupDescription>),
 }
 
 impl GroupQuery {
     pub(crate) fn monitored(broker: NodeId, offsets_topic: &Topic, max_empty: Option<u32>) -> Self {
         let tasks = [Task::List { offsets_topic: offsets_topic.clone(), max_empty }].into();
-        Self { broker, tasks, unmonitored: None, indexes: BTreeMap::new(), results: Results::new() }
+        Self { broker, tasks, unmonitored: None, indexes: OrdMap::new(), results: Results::new() }
     }
 
     pub(crate) fn named(broker: NodeId, ids: &[String]) -> Self {
         let tasks = describe(0, ids).collect();
-        Self { broker, tasks, unmonitored: None, indexes: BTreeMap::new(), results: Results::new() }
+        Self { broker, tasks, unmonitored: None, indexes: OrdMap::new(), results: Results::new() }
     }
 
     fn on_listed(&mut self, offsets_topic: &Topic, reply: Reply) {
@@ -83,7 +83,7 @@ impl GroupQuery {
 
         for (index, group_type) in GroupType::ALL.into_iter().enumerate() {
             let ids = groups.extract_if(.., |group| group.group_type == group_type.name()).map(|group| group.id);
-            self.tasks.extend(describe(index, &Vec::from_iter(BTreeSet::from_iter(ids))));
+            self.tasks.extend(describe(index, &Vec::from_iter(OrdSet::from_iter(ids))));
         }
     }
 
@@ -91,7 +91,7 @@ impl GroupQuery {
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         let mut described = reply.map(|response| GroupDescription::read(response, self.broker)).unwrap_or_default();
 
-        let mut found = BTreeMap::new();
+        let mut found = OrdMap::new();
         let mut of_other_type = Vec::new();
         let mut postponed = Vec::new();
         let has_progress = described.values().any(|result| !matches!(result, Err((POSTPONED, _))));
@@ -115,7 +115,7 @@ impl GroupQuery {
         self.tasks.extend((!found.is_empty()).then(|| task(found)));
     }
 
-    fn on_offsets(&mut self, mut groups: BTreeMap<String, GroupDescription>, reply: Reply) {
+    fn on_offsets(&mut self, mut groups: OrdMap<String, GroupDescription>, reply: Reply) {
         let first_id = groups.keys().next().cloned().unwrap_or_default();
         let mut offsets = Results::new();
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
@@ -129,7 +129,7 @@ impl GroupQuery {
 
             let mut uncommitted = requests::uncommitted_topics(&response);
             let mut restarts_by_group = read_restarts(&response);
-            let mut idle_by_group = BTreeMap::new();
+            let mut idle_by_group = OrdMap::new();
             for group in &response.groups {
                 let topics = group.topics.iter().map(|topic| (topic.name.as_str(), &topic.unknown_tagged_fields));
                 idle_by_group.insert(group.group_id.clone(), read_idle_times(topics));
@@ -154,11 +154,11 @@ impl GroupQuery {
         self.finish(groups, offsets, missing);
     }
 
-    fn on_share_offsets(&mut self, groups: BTreeMap<String, GroupDescription>, reply: Reply) {
+    fn on_share_offsets(&mut self, groups: OrdMap<String, GroupDescription>, reply: Reply) {
         let mut offsets = Results::new();
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         if let Ok(ResponseBody::DescribeShareGroupOffsets(response)) = reply {
-            let mut idle_by_group = BTreeMap::new();
+            let mut idle_by_group = OrdMap::new();
             for group in &response.groups {
                 let topics = group.topics.iter().map(|topic| (topic.topic_name.as_str(), &topic.unknown_tagged_fields));
                 idle_by_group.insert(group.group_id.clone(), read_idle_times(topics));
@@ -173,12 +173,7 @@ impl GroupQuery {
         self.finish(groups, offsets, missing);
     }
 
-    fn finish(
-        &mut self,
-        groups: BTreeMap<String, GroupDescription>,
-        mut offsets: Results<Offsets>,
-        missing: ErrorCode,
-    ) {
+    fn finish(&mut self, groups: OrdMap<String, GroupDescription>, mut offsets: Results<Offsets>, missing: ErrorCode) {
         for (id, description) in groups {
             let offsets = offsets.remove(&id).unwrap_or(Err(missing));
             self.results.insert(id, offsets.map(|offsets| (description, offsets)));
@@ -223,19 +218,19 @@ fn describe(index: usize, ids: &[String]) -> impl Iterator<Item = Task> {
 }
 
 /// Returns the idle times in the entries of one group's topics.
-fn read_idle_times<'a>(topics: impl Iterator<Item = (&'a str, &'a UnknownTags)>) -> BTreeMap<Arc<str>, u64> {
+fn read_idle_times<'a>(topics: impl Iterator<Item = (&'a str, &'a UnknownTags)>) -> OrdMap<Arc<str>, u64> {
     topics.filter_map(|(name, fields)| Some((name.into(), IDLE_TAG.read(fields)?))).collect()
 }
 
 /// Returns the restarts of each group by topic. The result has no groups if the coordinator cannot report restarts.
-fn read_restarts(response: &OffsetFetchResponse) -> BTreeMap<String, BTreeMap<Arc<str>, Restarts>> {
-    let mut by_group = BTreeMap::new();
+fn read_restarts(response: &OffsetFetchResponse) -> OrdMap<String, OrdMap<Arc<str>, Restarts>> {
+    let mut by_group = OrdMap::new();
     if !BRIEF_RESPONSE_TAG.is_in(&response.unknown_tagged_fields) {
         return by_group;
     }
 
     for group in &response.groups {
-        let mut by_topic = BTreeMap::new();
+        let mut by_topic = OrdMap::new();
         for topic in &group.topics {
             if let Some(restarts) = RESTARTS_TAG.read(&topic.unknown_tagged_fields) {
                 by_topic.insert(topic.name.as_str().into(), restarts);

@@ -3,8 +3,7 @@
 //! Markers and aborted records occupy offsets, but no application receives them. A group that has consumed every record
 //! can therefore stay below the high watermark indefinitely.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::fetch::IsolationLevel;
 
 use super::scan::{self, Scan, ScanQuery};
@@ -30,17 +29,17 @@ pub enum ScanPolicy {
 #[derive(Debug)]
 pub(crate) struct Markers {
     policy: ScanPolicy,
-    scans: BTreeMap<Position, Scan>,
+    scans: OrdMap<Position, Scan>,
 }
 
 impl Markers {
     pub(crate) const fn new(policy: ScanPolicy) -> Self {
-        Self { policy, scans: BTreeMap::new() }
+        Self { policy, scans: OrdMap::new() }
     }
 
     /// Evicts the scans that none of these groups needs.
     pub(crate) fn retain(&mut self, groups: &mut [GroupLag]) {
-        let needed: BTreeSet<_> = current_partitions(groups).filter_map(|lag| position(lag)).collect();
+        let needed: OrdSet<_> = current_partitions(groups).filter_map(|lag| position(lag)).collect();
         self.scans.retain(|position, _| needed.contains(position));
     }
 
@@ -51,9 +50,9 @@ impl Markers {
 
     /// Continues the groups' scans that have found no records yet, starting with those closest to the end of their log.
     pub(crate) fn queries(&mut self, groups: &mut [GroupLag]) -> Queries<ScanQuery> {
-        let earlier: BTreeMap<_, _> =
+        let earlier: OrdMap<_, _> =
             current_partitions(groups).filter_map(|lag| self.scans.remove_entry(&position(lag)?)).collect();
-        let mut due = BTreeMap::new();
+        let mut due = OrdMap::new();
         for lag in current_partitions(groups) {
             let (Some(position), Some(bounds), Some(leader)) = (position(lag), lag.bounds, lag.leader.node) else {
                 continue;
@@ -95,7 +94,7 @@ impl Markers {
             (is_unstable && (self.policy == ScanPolicy::Eager || is_near())).then_some((position, leader))
         });
 
-        let scans = BTreeMap::from_iter(due).into_iter().map(|(it, leader)| (leader, it.clone(), Scan::new(it.offset)));
+        let scans = OrdMap::from_iter(due).into_iter().map(|(it, leader)| (leader, it.clone(), Scan::new(it.offset)));
         scan::queries(scans, IsolationLevel::ReadUncommitted)
     }
 

@@ -1,10 +1,10 @@
 //! Asks the leaders when retention will delete the next record of each group that is behind (ADR 0050).
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
+use ottla_collections::OrdMap;
 use ottla_extension::forecast::Forecast;
 use ottla_extension::forecast_request::{ForecastRequest, MAX_POSITIONS, Position};
 use ottla_protocol::ids::Offset;
@@ -30,9 +30,9 @@ struct Unread {
 /// Reads the forecasts for one leader's partitions.
 #[derive(Debug, Default)]
 pub(crate) struct RetentionQuery {
-    pending: BTreeMap<(TopicPartition, Slot), Unread>,
+    pending: OrdMap<(TopicPartition, Slot), Unread>,
     /// The positions of the request in flight, in their order.
-    requested: BTreeMap<TopicPartition, Vec<(Slot, Unread)>>,
+    requested: OrdMap<TopicPartition, Vec<(Slot, Unread)>>,
     results: Vec<(Slot, Forecast)>,
 }
 

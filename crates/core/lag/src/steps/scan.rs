@@ -3,10 +3,11 @@
 //! Only Fetch shows what an offset holds, and it is expensive because it returns whole batches. A [`ScanQuery`]
 //! therefore limits the bytes and the time spent on its leader. The callers cache the results.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, VersionedRequest, requests};
+use ottla_collections::OrdMap;
 use ottla_protocol::fetch::IsolationLevel;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::ResponseBody;
@@ -45,7 +46,7 @@ pub(crate) struct ScanQuery {
     in_flight: Vec<(Position, Scan)>,
     started_us: Option<u64>,
     size_bytes: usize,
-    results: BTreeMap<Position, Scan>,
+    results: OrdMap<Position, Scan>,
 }
 
 /// Continues the scans in the given order. Only `read_committed` scans skip aborted records.
@@ -91,7 +92,7 @@ impl Query for ScanQuery {
     fn on_reply(&mut self, reply: Reply) {
         let Ok(ResponseBody::Fetch(response)) = reply else { return self.pending.clear() };
         let topics = response.responses.into_iter().map(|topic| (topic.topic, topic.partitions));
-        let returned: BTreeMap<_, _> = requests::flatten(topics, |data| (data.partition_index, data));
+        let returned: OrdMap<_, _> = requests::flatten(topics, |data| (data.partition_index, data));
         let size_bytes: usize = returned.values().map(|data| records(data).len()).sum();
         self.size_bytes += size_bytes;
 

@@ -2,11 +2,11 @@
 //!
 //! A command has no history in which to see how long a record has waited, and only a leader sees who fetches.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::mem::replace;
 
 use ottla_client_core::{Now, VersionedRequest};
+use ottla_collections::OrdSet;
 use ottla_extension::problem::{NodeProblem, StuckProblem};
 use ottla_extension::report::{ProblemsRequest, Report as _};
 use ottla_protocol::messages::ResponseBody;
@@ -16,7 +16,7 @@ use crate::partition::PartitionLag;
 use crate::query::{Queries, Query, Reply};
 
 /// The records at which the leaders report a group as stuck.
-pub(crate) type ReportedStuck = BTreeSet<StuckProblem>;
+pub(crate) type ReportedStuck = OrdSet<StuckProblem>;
 
 /// Reads the problems of one leader.
 #[derive(Debug, Default)]

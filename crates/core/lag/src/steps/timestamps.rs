@@ -3,10 +3,10 @@
 //! Timestamps are cached while a group stays at the same offset. If a timestamp cannot be fetched within the byte and
 //! time limits of a [`scan`], the time lag is reported as unknown.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::fetch::IsolationLevel;
 use ottla_protocol::ids::Timestamp;
 
@@ -20,7 +20,7 @@ use crate::query::Queries;
 #[derive(Debug, Default)]
 pub(crate) struct Timestamps {
     /// `None` if the fetch returned no timestamp. Such positions are retried after the next measurement.
-    known: BTreeMap<Position, Option<Timestamp>>,
+    known: OrdMap<Position, Option<Timestamp>>,
 }
 
 impl Timestamps {
@@ -37,7 +37,7 @@ impl Timestamps {
 
     /// Evicts the entries that none of these groups needs.
     pub(crate) fn retain(&mut self, groups: &mut [GroupLag]) {
-        let needed: BTreeSet<_> = current_partitions(groups).filter_map(|lag| lag.next_record()).collect();
+        let needed: OrdSet<_> = current_partitions(groups).filter_map(|lag| lag.next_record()).collect();
         self.known.retain(|position, _| needed.contains(position));
     }
 

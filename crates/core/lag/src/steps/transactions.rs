@@ -4,12 +4,12 @@
 //! 2. The transaction coordinators name the transactional ids of those that they will end.
 //! 3. Any other transaction may just have ended. It is hanging only if its leader still reports it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, TopicPartition, VersionedRequest, requests};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{Offset, ProducerId, Timestamp};
 use ottla_protocol::messages::describe_producers_response::ProducerState;
 use ottla_protocol::messages::{DescribeTransactionsRequest, ListTransactionsRequest, ResponseBody};
@@ -27,8 +27,8 @@ const TRANSACTION_TOPIC: &str = "__transaction_state";
 /// Finds the earliest open transaction in partitions of one leader.
 #[derive(Debug, Default)]
 pub(crate) struct ProducerQuery {
-    pending: BTreeSet<TopicPartition>,
-    earliest: BTreeMap<TopicPartition, Option<BlockingTransaction>>,
+    pending: OrdSet<TopicPartition>,
+    earliest: OrdMap<TopicPartition, Option<BlockingTransaction>>,
 }
 
 /// Finds the open transactions of some producers on one coordinator.
@@ -36,7 +36,7 @@ pub(crate) struct ProducerQuery {
 pub(crate) struct CoordinatorQuery {
     unlisted: Vec<i64>,
     undescribed: Vec<String>,
-    transactional_ids: BTreeMap<(TopicPartition, ProducerId), Arc<str>>,
+    transactional_ids: OrdMap<(TopicPartition, ProducerId), Arc<str>>,
     /// Whether the coordinator is loading or has not responded.
     has_failed: bool,
 }
@@ -55,13 +55,13 @@ pub(crate) fn apply_producers(queries: &Queries<ProducerQuery>, groups: &mut [Gr
 
 /// Step 2. Also returns whether every partition of `__transaction_state` has a leader.
 pub(crate) fn find_ids(groups: &mut [GroupLag], cluster: &dyn Cluster) -> (Queries<CoordinatorQuery>, bool) {
-    let producers: BTreeSet<_> =
+    let producers: OrdSet<_> =
         current_partitions(groups).filter_map(|lag| Some(lag.blocked_by.as_ref()?.producer_id.get())).collect();
     if producers.is_empty() {
         return (Queries::new(), true);
     }
 
-    let coordinators: BTreeSet<_> = match cluster.topic(TRANSACTION_TOPIC) {
+    let coordinators: OrdSet<_> = match cluster.topic(TRANSACTION_TOPIC) {
         Some(topic) => topic.leaders.iter().map(|leader| leader.node).collect(),
         // A client may not be authorized to describe the topic.
         None => cluster.brokers().into_iter().map(Some).collect(),
@@ -137,10 +137,11 @@ impl Query for ProducerQuery {
     fn on_reply(&mut self, reply: Reply) {
         let Ok(ResponseBody::DescribeProducers(response)) = reply else { return };
         let topics = response.topics.into_iter().map(|topic| (topic.name, topic.partitions));
-        self.earliest.append(&mut requests::flatten(topics, |partition| {
+        let earliest: Vec<_> = requests::flatten(topics, |partition| {
             let open = partition.active_producers.iter().filter_map(open_transaction);
             (partition.partition_index, open.min_by_key(|transaction| transaction.first_offset))
-        }));
+        });
+        self.earliest.extend(earliest);
     }
 }
 

@@ -1,12 +1,12 @@
 //! The requests that read a log as a follower would, which an admin client does not have.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_admin::Error;
 use ottla_client_core::requests::{LAST_FETCH_VERSION_WITH_NAMES, flatten, nest};
 use ottla_client_core::{TopicPartition, VersionedRequest};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset};
@@ -58,7 +58,7 @@ impl Client<'_> {
         expects_records: impl Fn(&TopicPartition) -> bool,
     ) -> Results<Fetched> {
         let build = |ranked: &[Ranked<'_>]| {
-            let offsets = BTreeMap::from_iter(ranked.iter().map(|&(_, partition, offset)| (partition, offset)));
+            let offsets = OrdMap::from_iter(ranked.iter().map(|&(_, partition, offset)| (partition, offset)));
             let entry = |partition: &TopicPartition| FetchPartition {
                 partition: partition.partition.get(),
                 current_leader_epoch: current_epoch(metadata, partition),
@@ -129,7 +129,7 @@ impl Client<'_> {
     pub(crate) async fn epoch_ends(
         &self,
         metadata: &Arc<Metadata>,
-        epochs: &BTreeMap<TopicPartition, LeaderEpoch>,
+        epochs: &OrdMap<TopicPartition, LeaderEpoch>,
     ) -> Results<Option<(LeaderEpoch, Offset)>> {
         let build = |partitions: &[TopicPartition]| {
             let entry = |partition: &TopicPartition| OffsetForLeaderPartition {
@@ -176,7 +176,7 @@ fn read_fetched<'a>(
         Some((name, topic.partitions))
     });
 
-    let mut results: BTreeMap<_, _> = flatten(topics, |partition| {
+    let mut results: OrdMap<_, _> = flatten(topics, |partition| {
         let fetched = Fetched {
             records: partition.records.and_then(|records| records.in_memory().cloned()).unwrap_or_default(),
             log_start: Offset::from_wire(partition.log_start_offset).unwrap_or_default(),

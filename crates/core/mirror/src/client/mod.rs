@@ -2,14 +2,14 @@
 
 mod fetch;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_admin::hidden::Writer;
+pub(crate) use ottla_admin::only;
 use ottla_admin::{Admin, ConfigChanges, Coordinators};
-pub(crate) use ottla_admin::{all, only};
 use ottla_client_core::{IsolationLevel, Target, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::hidden::Chunk;
 use ottla_extension::mirror::{MirrorId, MirrorReport};
 use ottla_protocol::ErrorCode;
@@ -32,7 +32,12 @@ pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 pub(crate) const CONCURRENT_REQUESTS: usize = 16;
 
 /// The outcome for each item of a request.
-pub(crate) type Results<V, K = TopicPartition> = BTreeMap<K, Result<V>>;
+pub(crate) type Results<V, K = TopicPartition> = OrdMap<K, Result<V>>;
+
+/// Returns the values of all items, or the first error.
+pub(crate) fn all<K: Ord, V>(results: Results<V, K>) -> Result<OrdMap<K, V>> {
+    results.into_iter().map(|(item, result)| Ok((item, result?))).collect()
+}
 
 /// Sends requests to one cluster, with one identity. Its errors name that cluster.
 #[derive(Clone)]
@@ -87,7 +92,7 @@ impl<'a> Client<'a> {
 
     /// Returns the topics of these partitions, except those that do not exist.
     pub(crate) async fn metadata_of_partitions(&self, partitions: &[TopicPartition]) -> Result<Arc<Metadata>> {
-        let names = BTreeSet::from_iter(partitions.iter().map(|partition| &*partition.topic));
+        let names = OrdSet::from_iter(partitions.iter().map(|partition| &*partition.topic));
         let names = names.into_iter().map(str::to_owned).collect();
         self.side.own(self.admin.metadata_of(Target::Any, Some(names)).await).map(Arc::new)
     }
@@ -101,8 +106,8 @@ impl<'a> Client<'a> {
         self.side.own_each(self.admin.describe_topic_configs(topics).await)
     }
 
-    pub(crate) async fn alter_configs(&self, changes: BTreeMap<Arc<str>, ConfigChanges>) -> Results<(), Arc<str>> {
-        self.side.own_each(self.admin.alter_topic_configs(changes).await)
+    pub(crate) async fn alter_configs(&self, changes: OrdMap<Arc<str>, ConfigChanges>) -> Results<(), Arc<str>> {
+        self.side.own_each(self.admin.alter_topic_configs(changes.into_iter().collect()).await)
     }
 
     pub(crate) async fn log_starts(&self, metadata: &Arc<Metadata>, partitions: &[TopicPartition]) -> Results<Offset> {
@@ -143,7 +148,7 @@ impl<'a> Client<'a> {
     pub(crate) async fn append(
         &self,
         topics: &Arc<Metadata>,
-        chunks: &BTreeMap<TopicPartition, Chunk>,
+        chunks: &OrdMap<TopicPartition, Chunk>,
         report: Option<&MirrorReport>,
     ) -> Results<Offset> {
         self.side.own_each(Writer::new(&self.admin, topics).append(chunks, report).await)
@@ -155,11 +160,7 @@ impl<'a> Client<'a> {
     }
 
     /// See [`Writer::trim`].
-    pub(crate) async fn trim(
-        &self,
-        topics: &Arc<Metadata>,
-        starts: BTreeMap<TopicPartition, Offset>,
-    ) -> Results<Offset> {
+    pub(crate) async fn trim(&self, topics: &Arc<Metadata>, starts: OrdMap<TopicPartition, Offset>) -> Results<Offset> {
         self.side.own_each(Writer::new(&self.admin.limited_to(TRIM_TIMEOUT), topics).trim(starts).await)
     }
 }

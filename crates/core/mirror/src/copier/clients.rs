@@ -1,8 +1,8 @@
 //! Decides what the clients of the destination can do with the copies, and with the names of the source's topics.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::topic::restore::MIRROR_ACCESS;
 use ottla_extension::mirror::Access;
 
@@ -16,7 +16,7 @@ use crate::reserved;
 impl Copier<'_> {
     /// Makes the copies readable whose groups have just got their offsets. Any earlier, a consumer would start at its
     /// `auto.offset.reset`.
-    pub(super) fn expose(&mut self, topics: BTreeSet<Arc<str>>, residents: &Residents) {
+    pub(super) fn expose(&mut self, topics: OrdSet<Arc<str>>, residents: &Residents) {
         if !self.state.settings.is_readable {
             return;
         }
@@ -34,7 +34,7 @@ impl Copier<'_> {
 
     /// Tells the brokers which copies are readable, and which of those have failed. The state must have been saved.
     pub(super) async fn apply_access(&mut self) {
-        let mut changes = BTreeMap::new();
+        let mut changes = OrdMap::new();
         for (name, topic) in &self.state.topics {
             let access = topic.access();
             let is_applied = self.accesses.get(name).copied().unwrap_or_default() == access;

@@ -18,11 +18,12 @@ mod positions;
 mod records;
 mod topics;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::hidden::Chunk;
 use ottla_extension::mirror::Access;
 use ottla_protocol::ids::{Offset, Timestamp, TopicId};
@@ -55,17 +56,17 @@ pub(crate) struct Copier<'a> {
     /// The hidden topics.
     pub(crate) copies: Arc<Metadata>,
     /// The topics that exist on both sides and have not failed.
-    active: BTreeSet<Arc<str>>,
+    active: OrdSet<Arc<str>>,
     /// The topics whose configs this process has copied.
-    configured: BTreeSet<Arc<str>>,
+    configured: OrdSet<Arc<str>>,
     /// The ids of deleted copies, which a broker that lags may still list.
-    replaced: BTreeSet<TopicId>,
+    replaced: OrdSet<TopicId>,
     /// What this process has told the brokers about each copy, and about the source's topics.
-    accesses: BTreeMap<Arc<str>, Access>,
+    accesses: OrdMap<Arc<str>, Access>,
     reserved_names: Option<String>,
     /// Sees the destination as applications do.
     destination: Client<'a>,
-    cursors: BTreeMap<TopicPartition, Cursor>,
+    cursors: OrdMap<TopicPartition, Cursor>,
     pub(crate) groups: GroupCopier,
     obstacles: Obstacles,
     due: Schedule,
@@ -122,12 +123,12 @@ impl<'a> Copier<'a> {
             defaults,
             source_view: None,
             copies: Arc::default(),
-            active: BTreeSet::new(),
-            configured: BTreeSet::new(),
-            replaced: BTreeSet::new(),
-            accesses: BTreeMap::new(),
+            active: OrdSet::new(),
+            configured: OrdSet::new(),
+            replaced: OrdSet::new(),
+            accesses: OrdMap::new(),
             reserved_names: None,
-            cursors: BTreeMap::new(),
+            cursors: OrdMap::new(),
             groups: GroupCopier::default(),
             obstacles: Obstacles::default(),
             due: Schedule::default(),

@@ -1,10 +1,10 @@
 //! The tasks that are failing, and that the copy keeps trying.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_text::abbreviate;
 
 use crate::error::Error;
@@ -31,7 +31,7 @@ pub(super) enum Task {
 
 /// The latest error of each failing task, and since when it fails.
 #[derive(Debug, Default)]
-pub(super) struct Obstacles(BTreeMap<Task, (Duration, Error)>);
+pub(super) struct Obstacles(OrdMap<Task, (Duration, Error)>);
 
 impl Obstacles {
     pub(super) fn add(&mut self, task: Task, error: Error, now: Duration) {
@@ -88,7 +88,7 @@ impl Task {
 
 /// Returns one sentence for all tasks of a kind that have the same error.
 fn describe<'a>(obstacles: impl Iterator<Item = (&'a Task, &'a (Duration, Error))>) -> Vec<String> {
-    let mut objects = BTreeMap::<_, Vec<String>>::new();
+    let mut objects = OrdMap::<_, Vec<String>>::new();
     for (task, (_, error)) in obstacles {
         let (verb, object) = task.words();
         objects.entry((verb, error.to_string())).or_default().push(object);

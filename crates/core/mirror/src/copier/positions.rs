@@ -1,8 +1,7 @@
 //! Finds where the copy of a partition ends, and checks that the source's log still leads up to there.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 
 use super::obstacles::Task;
@@ -47,7 +46,7 @@ impl Copier<'_> {
     pub(super) async fn check_positions(&mut self) {
         let Some(source) = self.source_view.clone() else { return };
 
-        let mut unchecked = BTreeMap::new();
+        let mut unchecked = OrdMap::new();
         for (partition, cursor) in &self.cursors {
             if self.is_active(partition) && (cursor.checked.is_none() || cursor.checked != source.leader(partition)) {
                 unchecked.insert(partition.clone(), cursor.next);

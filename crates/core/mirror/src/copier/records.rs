@@ -1,11 +1,11 @@
 //! Fetches records from the source, and appends them to the copies.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
@@ -52,7 +52,7 @@ impl Copier<'_> {
 
     /// Deletes from the copies what the source has deleted.
     pub(super) async fn trim(&mut self) {
-        let mut starts = BTreeMap::new();
+        let mut starts = OrdMap::new();
         for (partition, cursor) in &self.cursors {
             if self.is_active(partition)
                 && let Some(state) = self.state.partition(partition)
@@ -73,7 +73,7 @@ impl Copier<'_> {
     }
 
     /// Returns the chunks to append in this round. The partitions take turns, so one that keeps failing blocks no other.
-    fn next_chunks(&self) -> BTreeMap<TopicPartition, Chunk> {
+    fn next_chunks(&self) -> OrdMap<TopicPartition, Chunk> {
         let mut waiting = Vec::from_iter(self.cursors.iter().filter(|(partition, _)| self.is_same_copy(partition)));
         waiting.sort_by_key(|(_, cursor)| cursor.sent_in);
 
@@ -341,9 +341,9 @@ impl Copier<'_> {
 fn fit_into_requests<'a>(
     chunks: impl Iterator<Item = (&'a TopicPartition, &'a Chunk)>,
     copies: &Metadata,
-) -> BTreeMap<TopicPartition, Chunk> {
-    let mut taken = BTreeMap::new();
-    let mut bytes_by_leader = BTreeMap::new();
+) -> OrdMap<TopicPartition, Chunk> {
+    let mut taken = OrdMap::new();
+    let mut bytes_by_leader = OrdMap::new();
     for (partition, chunk) in chunks {
         let leader = copies.leader(partition).map(|leader| leader.node);
         let request_bytes = bytes_by_leader.entry(leader).or_insert(0);

@@ -1,9 +1,9 @@
 //! Keeps the hidden topics, their partitions and their configs as the source has them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::join;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 
 use super::obstacles::Task;
@@ -33,14 +33,14 @@ impl Copier<'_> {
             self.state.source_cluster_id.clone_from(&source.cluster_id);
         }
 
-        let selected = BTreeSet::from_iter(self.state.settings.selected_topics(&source).cloned());
+        let selected = OrdSet::from_iter(self.state.settings.selected_topics(&source).cloned());
         let known = self.copies.topics.iter().map(|copy| &copy.name);
         let known = known.chain(self.state.topics.keys()).cloned().chain(self.obstacles.topics());
-        let names = BTreeSet::from_iter(known.chain(selected.iter().cloned()));
+        let names = OrdSet::from_iter(known.chain(selected.iter().cloned()));
 
         self.active.clear();
         let mut missing = Vec::new();
-        let mut too_small = BTreeMap::new();
+        let mut too_small = OrdMap::new();
         for name in names {
             match (source.topic(&name), self.copies.topic(&name).cloned()) {
                 (Some(topic), Some(copy)) => {
@@ -151,8 +151,8 @@ impl Copier<'_> {
         }
 
         let names = self.active.iter().filter(|name| is_due || !self.configured.contains(*name));
-        let mut wanted = BTreeMap::new();
-        let mut altered = BTreeMap::new();
+        let mut wanted = OrdMap::new();
+        let mut altered = OrdMap::new();
         for (name, described) in self.source.describe_configs(Vec::from_iter(names.cloned())).await {
             let described = match described {
                 Ok(described) => described,

@@ -2,13 +2,13 @@
 
 mod survivors;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_client_core::TopicPartition;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 
 use self::survivors::Survivors;
@@ -66,7 +66,7 @@ pub async fn verify(
     env: &dyn Environment,
     name: &str,
     on_record: impl Fn(&TopicPartition, Option<&[u8]>, Option<&[u8]>, &[(Bytes, Option<Bytes>)]),
-) -> Result<BTreeMap<TopicPartition, Comparison>> {
+) -> Result<OrdMap<TopicPartition, Comparison>> {
     let reader = Reader::new(env, name);
     let state = reader.state().await?;
     let source = Client::source(env);
@@ -78,7 +78,7 @@ pub async fn verify(
     }
     state.check_is_copying(name)?;
 
-    let listed = BTreeSet::from_iter(metadata.all_partitions());
+    let listed = OrdSet::from_iter(metadata.all_partitions());
     let (partitions, unlisted): (Vec<_>, Vec<_>) =
         state.partitions().map(|(partition, _)| partition).partition(|partition| listed.contains(partition));
 
@@ -94,7 +94,7 @@ pub async fn verify(
         let comparison = compare(original, copy, on_progress, on_record).await;
         comparison.map(|comparison| (partition, comparison))
     });
-    let mut comparisons: BTreeMap<_, _> = comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
+    let mut comparisons: OrdMap<_, _> = comparisons.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
 
     for partition in unlisted {
         comparisons.insert(partition, Comparison::default().with(Difference::NoSource));
@@ -181,7 +181,7 @@ async fn first_survivor(source: &mut LogReader<'_>, mut survivors: Survivors) ->
     Ok(survivors.first(source.start))
 }
 
-async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<TopicPartition, Comparison>> {
+async fn compare_ends(source: &Client<'_>, state: &State) -> Result<OrdMap<TopicPartition, Comparison>> {
     let read = async || {
         // The operator may have deleted old topics by now.
         let mut metadata = source.metadata().await?;
@@ -190,7 +190,7 @@ async fn compare_ends(source: &Client<'_>, state: &State) -> Result<BTreeMap<Top
     };
     let (ends, metadata) = source.retry(read).await?;
 
-    let mut comparisons = BTreeMap::new();
+    let mut comparisons = OrdMap::new();
     for (partition, end) in ends {
         // The records of a failed copy, or of another topic with the same name, say nothing about the source's.
         let source_id = metadata.topic_id(&partition.topic);

@@ -3,8 +3,7 @@
 //! A hidden topic is not compacted, so it keeps records that the source has removed. That is harmless if they are
 //! aborted, or if a later record with the same key replaces them. Any other one is a deleted key that has survived.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::records::TransactionResult;
 
@@ -13,11 +12,11 @@ use crate::log::{Entry, Kind};
 /// The keys whose latest committed value only the copy has.
 #[derive(Debug, Default)]
 pub(super) struct Survivors {
-    by_key: BTreeMap<Vec<u8>, Offset>,
+    by_key: OrdMap<Vec<u8>, Offset>,
     /// The offset of the first record without a key. No record replaces it.
     keyless: Option<Offset>,
     /// The writes of each open transaction.
-    open: BTreeMap<ProducerId, Vec<Write>>,
+    open: OrdMap<ProducerId, Vec<Write>>,
 }
 
 #[derive(Debug)]

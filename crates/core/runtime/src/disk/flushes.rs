@@ -1,8 +1,6 @@
 //! Group commit: one flush completes many flush requests.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LogId, Offset, Uuid};
 
 /// The set of logs that one flush makes durable.
@@ -36,7 +34,7 @@ pub type FlushRequest = (LogId, Offset);
 /// | being flushed | waits for the next flush |
 #[derive(Debug, Default)]
 pub struct Flushes {
-    groups: BTreeMap<FlushGroup, Vec<FlushRequest>>,
+    groups: OrdMap<FlushGroup, Vec<FlushRequest>>,
 }
 
 impl Flushes {
@@ -44,9 +42,8 @@ impl Flushes {
     /// requests from [`next`](Self::next) until that returns `None`.
     #[must_use]
     pub fn add(&mut self, group: FlushGroup, request: FlushRequest) -> bool {
-        let entry = self.groups.entry(group);
-        let was_absent = matches!(entry, Entry::Vacant(_));
-        entry.or_default().push(request);
+        let was_absent = !self.groups.contains_key(&group);
+        self.groups.entry(group).or_default().push(request);
         was_absent
     }
 

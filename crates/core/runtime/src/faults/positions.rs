@@ -4,8 +4,9 @@
 //! move to the end of the log and miss the next test's records. So its fetches skip the gap, as after compaction.
 //! One that a fault has left without a position would miss them too, so it resumes at the end of the gap.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::input::{ConnectionId, Request};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, TopicId};
@@ -20,22 +21,22 @@ type Partition = (TopicId, i32);
 type Connection = (NodeId, ConnectionId);
 
 /// The high watermark in each consumer's last Fetch response, by partition, client id and its latest connection.
-type HighWatermarks = BTreeMap<Partition, BTreeMap<String, BTreeMap<Connection, i64>>>;
+type HighWatermarks = OrdMap<Partition, OrdMap<String, OrdMap<Connection, i64>>>;
 
 /// Which consumers have a position, and which offsets they must skip.
 #[derive(Debug, Default)]
 pub struct Positions {
     /// The log start offsets after the last reset.
-    starts: BTreeMap<Partition, i64>,
+    starts: OrdMap<Partition, i64>,
     /// The ids of the declared topics after the last reset, by name.
-    declared: BTreeMap<String, TopicId>,
-    fetchers: BTreeMap<Connection, Fetcher>,
+    declared: OrdMap<String, TopicId>,
+    fetchers: OrdMap<Connection, Fetcher>,
     /// The groups that have lost partitions or offsets to an action since the last reset.
-    disturbed: BTreeSet<String>,
+    disturbed: OrdSet<String>,
     /// The groups that had done so before that reset.
-    resuming: BTreeSet<String>,
+    resuming: OrdSet<String>,
     /// By group, the argument of the last [`Self::on_stable`].
-    members: BTreeMap<String, BTreeMap<String, String>>,
+    members: OrdMap<String, BTreeMap<String, String>>,
     seen: HighWatermarks,
     /// Only these can be compared with the end that a reset has looked up, because the log may have grown since.
     seen_before_reset: HighWatermarks,
@@ -45,9 +46,9 @@ pub struct Positions {
 #[derive(Debug, Default)]
 struct Fetcher {
     client_id: String,
-    partitions: BTreeSet<Partition>,
+    partitions: OrdSet<Partition>,
     /// The partitions for which it has got OFFSET_OUT_OF_RANGE, and which it has not listed since.
-    out_of_range: BTreeSet<Partition>,
+    out_of_range: OrdSet<Partition>,
     /// Whether its fetch session must end, so that it lists its partitions again.
     must_list: bool,
 }
@@ -57,8 +58,8 @@ struct Fetcher {
 pub struct FetchOffsets {
     connection: Connection,
     /// Before version 13, messages refer to a topic by its name.
-    ids: BTreeMap<String, TopicId>,
-    offsets: BTreeMap<Partition, i64>,
+    ids: OrdMap<String, TopicId>,
+    offsets: OrdMap<Partition, i64>,
 }
 
 impl FetchOffsets {
@@ -182,7 +183,7 @@ impl Positions {
         let fetcher = self.fetchers.entry(connection).or_default();
         request.client_id.as_deref().unwrap_or_default().clone_into(&mut fetcher.client_id);
 
-        let mut listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: BTreeMap::new() };
+        let mut listed = FetchOffsets { connection, ids: OrdMap::new(), offsets: OrdMap::new() };
         if std::mem::take(&mut fetcher.must_list) && fetch.session_epoch > 0 {
             // The broker rejects this epoch, and the consumer starts a new session.
             fetch.session_epoch = i32::MAX;
@@ -288,7 +289,7 @@ mod tests {
 
     fn respond_on(positions: &mut Positions, connection: Connection, offset: i64, partition: PartitionData) -> i16 {
         positions.fetchers.insert(connection, Fetcher { client_id: "app".into(), ..Default::default() });
-        let listed = FetchOffsets { connection, ids: BTreeMap::new(), offsets: [((TOPIC, 0), offset)].into() };
+        let listed = FetchOffsets { connection, ids: OrdMap::new(), offsets: [((TOPIC, 0), offset)].into() };
         let topic = FetchableTopicResponse { topic_id: TOPIC, partitions: vec![partition], ..Default::default() };
         let mut response = FetchResponse { responses: vec![topic], ..Default::default() };
         positions.on_response(&listed, &mut response);

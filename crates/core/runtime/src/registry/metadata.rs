@@ -1,7 +1,6 @@
 //! What the service must know about the cluster.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::metadata::{Image, OFFSETS_TOPIC, topic_config};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, TopicId};
@@ -14,7 +13,7 @@ pub struct Metadata {
     /// The topic, if it is known to exist.
     pub topic: Option<Topic>,
     /// The leaders of the partitions of `__consumer_offsets`. Includes `None` if a partition has no leader.
-    pub group_coordinators: BTreeSet<Option<NodeId>>,
+    pub group_coordinators: OrdSet<Option<NodeId>>,
     /// The number of brokers that can get new replicas.
     pub active_brokers: usize,
 }

@@ -1,9 +1,9 @@
 //! The requests that the service has not responded to.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::Mono;
 use ottla_registry::{Decision, Response};
 
@@ -38,8 +38,8 @@ struct Pending {
 /// The pending requests. The components keep only ids, and skip those that are no longer here.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
-    pending: BTreeMap<RequestId, Pending>,
-    deadlines: BTreeSet<(Mono, RequestId)>,
+    pending: OrdMap<RequestId, Pending>,
+    deadlines: OrdSet<(Mono, RequestId)>,
 }
 
 impl Requests {

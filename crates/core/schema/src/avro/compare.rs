@@ -4,7 +4,7 @@
 //! which also gives the right result for recursive types. The second pass follows the failed pairs from the root, and
 //! reports each violation at the first field that leads to it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::explain::{Finding, explain};
 use super::resolution::{Pair, Rules};
@@ -30,7 +30,7 @@ pub(super) fn compare(
     let mut report = Report { rules, direction, failed, trail: Vec::new(), found: Vec::new() };
 
     let mut pending = vec![Visit { pair: root, declared: root, field: None, is_in_branch: false }];
-    let mut visited = BTreeSet::new();
+    let mut visited = OrdSet::new();
     while let Some(visit) = pending.pop() {
         if report.found.len() < MAX_INCOMPATIBILITIES
             && report.failed.contains(&visit.pair)
@@ -50,8 +50,8 @@ struct Node {
     spare_count: usize,
 }
 
-fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<BTreeSet<Pair>, TooComplex> {
-    let mut nodes = BTreeMap::from([(root, Node::default())]);
+fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<OrdSet<Pair>, TooComplex> {
+    let mut nodes = OrdMap::from([(root, Node::default())]);
     let mut unvisited = vec![root];
     let mut failing = Vec::new();
     while let Some(pair) = unvisited.pop() {
@@ -77,8 +77,8 @@ fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<BT
 }
 
 /// Returns the `failing` pairs and all that fail because of them.
-fn propagate(mut nodes: BTreeMap<Pair, Node>, mut failing: Vec<Pair>) -> BTreeSet<Pair> {
-    let mut failed = BTreeSet::new();
+fn propagate(mut nodes: OrdMap<Pair, Node>, mut failing: Vec<Pair>) -> OrdSet<Pair> {
+    let mut failed = OrdSet::new();
     while let Some(pair) = failing.pop() {
         let Some(node) = nodes.remove(&pair) else { continue };
         failed.insert(pair);
@@ -110,7 +110,7 @@ struct Visit {
 struct Report<'a> {
     rules: Rules<'a>,
     direction: Direction,
-    failed: BTreeSet<Pair>,
+    failed: OrdSet<Pair>,
     /// The name of each visited field, and the index of the field that contains it.
     trail: Vec<(&'a str, Option<usize>)>,
     found: Vec<Incompatibility>,

@@ -1,8 +1,9 @@
 //! Builds a [`Tree`] from JSON. Drops everything that Java's parser drops, because those parts do not affect a schema's
 //! identity.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::comments::blank_comments;
 use super::name::{Name, check_identifier, check_length};
@@ -29,8 +30,8 @@ pub(super) fn parse(text: &str, references: &[Reference<'_>], strictness: Strict
     // Parse the references leniently, because they are already registered, possibly under older rules.
     let mut parser = Parser {
         tree: Tree::default(),
-        definitions: BTreeMap::new(),
-        declarations: BTreeMap::new(),
+        definitions: OrdMap::new(),
+        declarations: OrdMap::new(),
         strictness: Strictness::Stored,
     };
     for (reference, json) in references.iter().zip(&documents) {
@@ -46,9 +47,9 @@ pub(super) fn parse(text: &str, references: &[Reference<'_>], strictness: Strict
 struct Parser<'a> {
     tree: Tree,
     /// The JSON that defined each named type.
-    definitions: BTreeMap<TypeId, &'a Json>,
+    definitions: OrdMap<TypeId, &'a Json>,
     /// The keyword, JSON and enclosing namespace of each definition, used to resolve forward references.
-    declarations: BTreeMap<Name, (&'a str, &'a Json, Arc<str>)>,
+    declarations: OrdMap<Name, (&'a str, &'a Json, Arc<str>)>,
     strictness: Strictness,
 }
 
@@ -249,7 +250,7 @@ fn parse_named(json: &Json, enclosing: &Arc<str>, strictness: Strictness) -> Res
 
 fn parse_enum(json: &Json, strictness: Strictness) -> Result<Enum, SchemaError> {
     let symbols = required(json, "symbols", "an array of strings", as_strings)?;
-    let mut positions = BTreeMap::new();
+    let mut positions = OrdMap::new();
     for (position, &symbol) in symbols.iter().enumerate() {
         check_identifier("symbol", symbol, strictness)?;
         if positions.insert(symbol.to_owned(), position).is_some() {
@@ -288,7 +289,7 @@ fn parse_aliases<T: Ord + Clone>(json: &Json, convert: impl Fn(&str) -> T) -> Re
     let aliases = required(json, "aliases", "an array of strings", as_strings)?;
     aliases.iter().try_for_each(|alias| check_length("alias", alias))?;
 
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     Ok(aliases.into_iter().map(convert).filter(|alias| seen.insert(T::clone(alias))).collect())
 }
 

@@ -4,7 +4,7 @@
 //! value tells which of the two fits. The result for each pair of a type and an object or array is remembered, so that
 //! nested unions take linear time.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::tree::{Kind, Tree, TypeId, Union};
 use super::union::{Origin, accepts, needs_wrapper, plain_branch, unwrap_branch};
@@ -63,12 +63,12 @@ pub(super) enum Choice<'a> {
 pub(super) struct Chooser<'a> {
     tree: &'a Tree,
     /// Whether an object or array, identified by its address, fits a type.
-    known: BTreeMap<(TypeId, *const Json), bool>,
+    known: OrdMap<(TypeId, *const Json), bool>,
 }
 
 impl<'a> Chooser<'a> {
     pub(super) fn new(tree: &'a Tree) -> Self {
-        Self { tree, known: BTreeMap::new() }
+        Self { tree, known: OrdMap::new() }
     }
 
     pub(super) fn choose<'v>(

@@ -1,6 +1,6 @@
 //! Avro's rules of schema resolution, applied to one pair of types at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::name::Name;
 use super::tree::{Enum, Field, Kind, Primitive, Record, Tree, TypeId, Union};
@@ -53,13 +53,13 @@ pub(super) struct Rules<'a> {
     pub(super) reader: &'a Tree,
     pub(super) writer: &'a Tree,
     /// The reader's types by their names without namespace. This avoids a scan over the branches of a union.
-    by_simple_name: BTreeMap<&'a str, Vec<TypeId>>,
-    by_alias: BTreeMap<&'a Name, BTreeSet<TypeId>>,
+    by_simple_name: OrdMap<&'a str, Vec<TypeId>>,
+    by_alias: OrdMap<&'a Name, OrdSet<TypeId>>,
 }
 
 impl<'a> Rules<'a> {
     pub(super) fn new(reader: &'a Tree, writer: &'a Tree, budget: &mut Budget) -> Result<Self, TooComplex> {
-        let mut rules = Self { reader, writer, by_simple_name: BTreeMap::new(), by_alias: BTreeMap::new() };
+        let mut rules = Self { reader, writer, by_simple_name: OrdMap::new(), by_alias: OrdMap::new() };
         for (name, &id) in &reader.by_name {
             budget.spend(1)?;
             rules.by_simple_name.entry(&*name.simple).or_default().push(id);
@@ -131,7 +131,7 @@ impl<'a> Rules<'a> {
 
         budget.spend(names.len())?;
 
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         let positions =
             names.iter().filter_map(|name| union.positions.get(name).copied()).filter(|at| seen.insert(*at));
         let dependencies: Vec<_> = positions.map(|at| unnamed(union.branches[at], writer)).collect();

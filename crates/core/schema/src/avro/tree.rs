@@ -1,8 +1,9 @@
 //! The types of a schema, in an arena. Types refer to each other by index, so cycles and long chains need no recursion
 //! to build or drop.
 
-use std::collections::BTreeMap;
 use std::ops::Index;
+
+use ottla_collections::OrdMap;
 
 use super::name::Name;
 use crate::Logical;
@@ -21,7 +22,7 @@ pub(super) struct Tree {
     pub(super) types: Vec<Type>,
     /// The number of entries at the start of `types` that come from referenced schemas.
     pub(super) referenced_count: usize,
-    pub(super) by_name: BTreeMap<Name, TypeId>,
+    pub(super) by_name: OrdMap<Name, TypeId>,
     pub(super) root: TypeId,
 }
 
@@ -149,7 +150,7 @@ pub(super) struct Union {
     /// No branch is itself a union.
     pub(super) branches: Vec<TypeId>,
     /// The index of each branch, by its [`Type::branch_name`].
-    pub(super) positions: BTreeMap<Name, usize>,
+    pub(super) positions: OrdMap<Name, usize>,
 }
 
 #[derive(Debug, Default)]
@@ -158,7 +159,7 @@ pub(super) struct Record {
     pub(super) is_error: bool,
     pub(super) fields: Vec<Field>,
     /// The index of each field, by its name.
-    pub(super) positions: BTreeMap<String, usize>,
+    pub(super) positions: OrdMap<String, usize>,
 }
 
 impl Record {
@@ -195,7 +196,7 @@ pub(super) struct Field {
 pub(super) struct Enum {
     pub(super) symbols: Vec<String>,
     /// The index of each symbol.
-    pub(super) positions: BTreeMap<String, usize>,
+    pub(super) positions: OrdMap<String, usize>,
     /// The symbol that a reader substitutes for one that it does not know.
     pub(super) default: Option<String>,
 }

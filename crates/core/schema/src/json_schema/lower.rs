@@ -3,8 +3,7 @@
 //! Each subschema that has subschemas of its own becomes an entry of one flat `$defs`. The library therefore resolves
 //! no URI, never recurses into nested text, and runs the same graph whose cost we have bounded.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use serde_json::{Map, Value, json};
 
 use super::model::{Model, Node, NodeId, ROOT};
@@ -23,7 +22,7 @@ pub(super) fn lower(model: &Model) -> Result<Value, String> {
         return Err("it overrides the target of a `$dynamicRef` or `$recursiveRef`".to_owned());
     }
 
-    let mut lowering = Lowering { model, seen: BTreeSet::new(), queue: Vec::new() };
+    let mut lowering = Lowering { model, seen: OrdSet::new(), queue: Vec::new() };
     let root = lowering.reference(ROOT);
 
     let mut definitions = Map::new();
@@ -53,7 +52,7 @@ fn check_expansion(model: &Model, id: NodeId, depth: usize, budget: &mut Budget)
 
 struct Lowering<'a> {
     model: &'a Model,
-    seen: BTreeSet<NodeId>,
+    seen: OrdSet<NodeId>,
     queue: Vec<NodeId>,
 }
 

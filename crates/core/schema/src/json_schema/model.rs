@@ -1,8 +1,8 @@
 //! A schema and its references as one graph, in which the differences between drafts are resolved.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use serde_json::Number;
 
 use super::pattern::Pattern;
@@ -52,17 +52,17 @@ pub(super) struct Node {
     pub(super) references: Vec<NodeId>,
     pub(super) types: Vec<Type>,
     /// The values of `enum`, as normalized JSON text, so that equal values have equal text.
-    pub(super) enumeration: Option<BTreeSet<String>>,
+    pub(super) enumeration: Option<OrdSet<String>>,
     /// The value of `const`, in the same form.
     pub(super) constant: Option<String>,
     /// The keywords whose value is a number: the [`BOUNDS`], `multipleOf`, `minContains` and `maxContains`.
-    pub(super) numbers: BTreeMap<&'static str, Number>,
+    pub(super) numbers: OrdMap<&'static str, Number>,
     pub(super) pattern: Option<Arc<Pattern>>,
-    pub(super) properties: BTreeMap<String, NodeId>,
+    pub(super) properties: OrdMap<String, NodeId>,
     pub(super) pattern_properties: Vec<(Arc<Pattern>, NodeId)>,
-    pub(super) required: BTreeSet<String>,
-    pub(super) dependent_required: BTreeMap<String, BTreeSet<String>>,
-    pub(super) dependent_schemas: BTreeMap<String, NodeId>,
+    pub(super) required: OrdSet<String>,
+    pub(super) dependent_required: OrdMap<String, OrdSet<String>>,
+    pub(super) dependent_schemas: OrdMap<String, NodeId>,
     /// The schemas of a tuple's items.
     pub(super) prefix_items: Vec<NodeId>,
     pub(super) has_unique_items: bool,
@@ -70,7 +70,7 @@ pub(super) struct Node {
     pub(super) any_of: Vec<NodeId>,
     pub(super) one_of: Vec<NodeId>,
     /// The keywords whose value is one subschema, by their names in draft 2020-12.
-    pub(super) subschemas: BTreeMap<&'static str, NodeId>,
+    pub(super) subschemas: OrdMap<&'static str, NodeId>,
 }
 
 impl Node {

@@ -3,8 +3,7 @@
 //! Messages and oneofs are matched by name, and fields are matched by number. Enums, reserved numbers, options and
 //! services are not compared. An imported message is compared only if a field uses it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use prost_types::field_descriptor_proto::Type;
 
 use super::model::{Field, Message, MessageId, Model};
@@ -23,15 +22,8 @@ pub(super) fn compare(
     budget: &mut Budget,
 ) -> Result<Vec<Incompatibility>, TooComplex> {
     let (reader, writer) = direction.orient(new, old);
-    let mut comparer = Comparer {
-        reader,
-        writer,
-        direction,
-        budget,
-        found: Vec::new(),
-        pending: Vec::new(),
-        visited: BTreeSet::new(),
-    };
+    let mut comparer =
+        Comparer { reader, writer, direction, budget, found: Vec::new(), pending: Vec::new(), visited: OrdSet::new() };
 
     comparer.files()?;
     Ok(comparer.found)
@@ -47,7 +39,7 @@ struct Comparer<'a> {
     /// types cannot overflow the stack.
     pending: Vec<Import<'a>>,
     /// The pairs of imported messages that have ever been pending.
-    visited: BTreeSet<(MessageId, MessageId)>,
+    visited: OrdSet<(MessageId, MessageId)>,
 }
 
 /// The reader's and the writer's version of something.
@@ -135,7 +127,7 @@ impl<'a> Comparer<'a> {
             }
         }
 
-        let oneofs: BTreeSet<_> = reader.oneofs.iter().map(String::as_str).collect();
+        let oneofs: OrdSet<_> = reader.oneofs.iter().map(String::as_str).collect();
         for field in &writer.fields {
             let site = Site::new(messages, field.number);
             let oneof = writer.oneof_of(field);
@@ -155,7 +147,7 @@ impl<'a> Comparer<'a> {
     /// Reports each field that the reader has moved into a oneof, if the writer can set it along with another member of
     /// that oneof. The reader would keep only one of the two.
     fn moves_into_oneofs(&mut self, messages: Pair<&'a Message>) {
-        let mut oneofs = BTreeMap::<usize, Vec<&Field>>::new();
+        let mut oneofs = OrdMap::<usize, Vec<&Field>>::new();
         for field in &messages.reader.fields {
             let (Some(oneof), Some(written)) = (field.oneof, messages.writer.field(field.number)) else { continue };
             oneofs.entry(oneof).or_default().push(written);

@@ -3,8 +3,7 @@
 //! This does not use the converter of `prost-reflect`. That one orders maps at random, drops a negative zero, rejects
 //! the largest `float`, and fails the whole payload for one value that has no canonical shape.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use prost::Message as _;
 use prost_types::Any;
 use prost_types::field_descriptor_proto::Type;
@@ -133,7 +132,7 @@ impl Decoder<'_> {
         values: &[Stored<'_>],
         depth: usize,
     ) -> Result<Json, PayloadError> {
-        let mut entries = BTreeMap::new();
+        let mut entries = OrdMap::new();
         for bytes in values {
             let stored = read_fields(entry, bytes.bytes(), self.budget)?;
             let default = Stored::DEFAULT;

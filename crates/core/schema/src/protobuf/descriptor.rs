@@ -3,11 +3,11 @@
 //! This module converts the standard options, and those of `confluent/meta.proto`, which schemas use without importing
 //! it. The others are left to [`custom_options`].
 
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use ottla_collections::OrdSet;
 use prost::{DecodeError, Message as _};
 use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _, Value};
 use prost_types::uninterpreted_option::NamePart;
@@ -88,9 +88,9 @@ fn interpreted(file: &FileDescriptorProto) -> Result<DynamicMessage, DecodeError
 }
 
 /// Removes repeated imports and those that are not `available`, because clients reject both.
-fn retain_imports(file: &mut FileDescriptorProto, mut available: BTreeSet<&str>) {
-    let public: BTreeSet<_> = std::mem::take(&mut file.public_dependency).into_iter().collect();
-    let weak: BTreeSet<_> = std::mem::take(&mut file.weak_dependency).into_iter().collect();
+fn retain_imports(file: &mut FileDescriptorProto, mut available: OrdSet<&str>) {
+    let public: OrdSet<_> = std::mem::take(&mut file.public_dependency).into_iter().collect();
+    let weak: OrdSet<_> = std::mem::take(&mut file.weak_dependency).into_iter().collect();
     let imports = (0_i32..).zip(std::mem::take(&mut file.dependency));
     for (new_index, (old_index, path)) in (0_i32..).zip(imports.filter(|(_, path)| available.remove(path.as_str()))) {
         if public.contains(&old_index) {

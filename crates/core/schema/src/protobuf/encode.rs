@@ -4,8 +4,7 @@
 //! the order of their numbers, and map entries in the order of their keys, as in the deterministic mode of Protobuf's
 //! own libraries. The depth of the JSON bounds the recursion.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use prost::Message as _;
 use prost_types::Any;
 use prost_types::field_descriptor_proto::Type;
@@ -76,8 +75,8 @@ fn only_field(model: &Model, message: &Message, name: &str, json: &Json) -> Resu
 }
 
 fn fields(model: &Model, message: &Message, members: &[&Member]) -> Result<Vec<u8>, PayloadError> {
-    let mut given = BTreeMap::new();
-    let mut oneofs = BTreeMap::new();
+    let mut given = OrdMap::new();
+    let mut oneofs = OrdMap::new();
     for (name, json) in members.iter().copied() {
         let field = message.field_named(name).ok_or_else(|| unknown_field(name))?;
         if *json == Json::Null && !can_hold_null(field) {
@@ -130,7 +129,7 @@ fn map_entries(
     (key_field, value_field): (&Field, &Field),
     members: &[Member],
 ) -> Result<Vec<Stored<'static>>, PayloadError> {
-    let mut entries = BTreeMap::new();
+    let mut entries = OrdMap::new();
     for (name, json) in members {
         let key = match name.parse() {
             Ok(boolean) if key_field.kind == Type::Bool => Json::Bool(boolean),

@@ -1,8 +1,8 @@
 //! Protobuf's wire format, which payloads and the values of custom options share.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
+use ottla_collections::OrdMap;
 use prost::encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint};
 use prost_types::field_descriptor_proto::Type;
 
@@ -14,7 +14,7 @@ use crate::{Budget, PayloadError};
 pub(super) type Key = (u32, WireType);
 
 /// The values of a message's known fields, by number. Only a repeated field can have several, or none.
-pub(super) type StoredFields<'a> = BTreeMap<u32, Vec<Stored<'a>>>;
+pub(super) type StoredFields<'a> = OrdMap<u32, Vec<Stored<'a>>>;
 
 /// One value, without its key.
 #[derive(Debug, Clone)]
@@ -58,7 +58,7 @@ pub(super) fn read_fields<'a>(
     budget: &mut Budget,
 ) -> Result<StoredFields<'a>, PayloadError> {
     let mut fields = StoredFields::new();
-    let mut set_members = BTreeMap::new();
+    let mut set_members = OrdMap::new();
     while let Some((number, found)) = next_key(&mut bytes, None)? {
         let value = read_value(found, &mut bytes, budget)?;
         let Some(field) = message.field_or_extension(number) else { continue };

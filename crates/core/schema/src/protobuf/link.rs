@@ -3,8 +3,7 @@
 //! This is as lenient as Confluent's registry: options need no declaration, field numbers may repeat, and the types of
 //! indirect imports are visible. If two files declare a name, the first file's declaration applies.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
@@ -25,7 +24,7 @@ const NAME_BYTES_PER_STEP: usize = 16;
 /// A type is unknown, declared twice in one file or used where it cannot be, or the names are too long in total.
 pub(super) fn link(files: &mut [FileDescriptorProto]) -> Result<Model, SchemaError> {
     let budget = Budget::new(MAX_STEPS);
-    let mut linker = Linker { model: Model::default(), declared_in: BTreeMap::new(), next_id: 0, budget };
+    let mut linker = Linker { model: Model::default(), declared_in: OrdMap::new(), next_id: 0, budget };
     for (index, file) in files.iter_mut().enumerate() {
         linker.declare_file(file, index)?;
     }
@@ -46,7 +45,7 @@ pub(super) fn link(files: &mut [FileDescriptorProto]) -> Result<Model, SchemaErr
 struct Linker {
     model: Model,
     /// For each message and enum, the index of the last file that declares it.
-    declared_in: BTreeMap<String, usize>,
+    declared_in: OrdMap<String, usize>,
     /// The next message to resolve. Both passes visit the messages in the same order.
     next_id: MessageId,
     budget: Budget,

@@ -30,8 +30,7 @@ mod template;
 mod tests;
 mod validate;
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use prost_types::FileDescriptorProto;
 
 use self::model::{Message, Model};
@@ -75,7 +74,7 @@ impl ProtobufSchema {
         let canonical = print::file(&file, Order::AsWritten, max_bytes)?;
 
         let mut files = source::with_imports(file, references, &[])?;
-        let imported: BTreeSet<_> = files[1..].iter().map(FileDescriptorProto::name).collect();
+        let imported: OrdSet<_> = files[1..].iter().map(FileDescriptorProto::name).collect();
         let mut unimported: Vec<_> =
             references.iter().filter(|it| !imported.contains(it.name)).map(|it| it.name.to_owned()).collect();
         let (model, missing_import) = match link::link(&mut files) {

@@ -1,8 +1,8 @@
 //! The messages of a schema and its imports, with resolved types.
 
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use ottla_collections::OrdMap;
 use prost_types::EnumDescriptorProto;
 use prost_types::field_descriptor_proto::{Label, Type};
 
@@ -19,9 +19,9 @@ pub(super) struct Model {
     pub(super) package: String,
     pub(super) messages: Vec<Message>,
     /// The messages by full name.
-    pub(super) ids: BTreeMap<String, MessageId>,
+    pub(super) ids: OrdMap<String, MessageId>,
     /// The enums by full name.
-    pub(super) enums: BTreeMap<String, Enum>,
+    pub(super) enums: OrdMap<String, Enum>,
     /// The top-level messages of the schema's own file.
     pub(super) top_level: Children,
 }
@@ -55,9 +55,9 @@ pub(super) struct Message {
     pub(super) oneofs: Vec<String>,
     pub(super) children: Children,
     /// The extensions that any file declares, by number. None has the number of a field.
-    pub(super) extensions: BTreeMap<u32, Field>,
+    pub(super) extensions: OrdMap<u32, Field>,
     /// The numbers of the fields and extensions by name. Built on first use, because most schemas are only compared.
-    pub(super) numbers: OnceLock<BTreeMap<String, u32>>,
+    pub(super) numbers: OnceLock<OrdMap<String, u32>>,
 }
 
 /// The values of an enum.
@@ -66,8 +66,8 @@ pub(super) struct Enum {
     /// The number of the first value.
     default: i32,
     /// The first name of each number.
-    names: BTreeMap<i32, String>,
-    numbers: BTreeMap<String, i32>,
+    names: OrdMap<i32, String>,
+    numbers: OrdMap<String, i32>,
 }
 
 /// A field or an extension of a message.
@@ -188,7 +188,7 @@ impl Message {
     /// Returns the field or the extension with this name, or else the field with this JSON name.
     pub(super) fn field_named(&self, name: &str) -> Option<&Field> {
         let numbers = self.numbers.get_or_init(|| {
-            let mut numbers = BTreeMap::new();
+            let mut numbers = OrdMap::new();
             for field in &self.fields {
                 let json_name = field.json_name.clone().unwrap_or_else(|| syntax::camel_case(&field.name));
                 numbers.insert(json_name, field.number);

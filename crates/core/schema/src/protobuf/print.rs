@@ -1,7 +1,6 @@
 //! Prints a file in the layout of Confluent's registry, which determines a schema's identity.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use prost_types::field_descriptor_proto::Type;
 use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, ServiceDescriptorProto,
@@ -65,8 +64,8 @@ impl Printer {
     }
 
     fn imports(&mut self, file: &FileDescriptorProto) -> Printed {
-        let public: BTreeSet<_> = file.public_dependency.iter().copied().collect();
-        let weak: BTreeSet<_> = file.weak_dependency.iter().copied().collect();
+        let public: OrdSet<_> = file.public_dependency.iter().copied().collect();
+        let weak: OrdSet<_> = file.weak_dependency.iter().copied().collect();
         let imports = (0_i32..).zip(&file.dependency).map(|(index, path)| {
             let unless_public = if weak.contains(&index) { "weak " } else { "" };
             (if public.contains(&index) { "public " } else { unless_public }, path)
@@ -111,7 +110,7 @@ impl Printer {
     }
 
     fn fields(&mut self, message: &DescriptorProto, scope: &mut Declarations<'_>) -> Printed {
-        let mut oneofs = BTreeMap::<usize, Vec<&FieldDescriptorProto>>::new();
+        let mut oneofs = OrdMap::<usize, Vec<&FieldDescriptorProto>>::new();
         self.starts_section = true;
 
         for field in self.ordered(&message.field, |field| field.number()) {

@@ -3,10 +3,9 @@
 //! The parser limits messages and groups to 31 levels and does not recurse into option values. This module guards
 //! against the inputs for which its stack or memory use is not bounded.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use ottla_collections::{OrdMap, OrdSet};
 use prost_types::FileDescriptorProto;
 
 use super::model::Model;
@@ -61,11 +60,11 @@ pub(super) fn with_imports(
     references: &[Reference<'_>],
     unimported: &[String],
 ) -> Result<Vec<FileDescriptorProto>, SchemaError> {
-    let texts: BTreeMap<_, _> = references.iter().map(|reference| (reference.name, reference.text)).collect();
+    let texts: OrdMap<_, _> = references.iter().map(|reference| (reference.name, reference.text)).collect();
     let mut pending = [unimported, &root.dependency].concat();
 
     let mut files = vec![root];
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     while let Some(name) = pending.pop() {
         if !seen.insert(name.clone()) {
             continue;

@@ -4,8 +4,7 @@
 //! then sets `MessageOptions::map_entry`. If the text declares the entry message explicitly, `map_entry` stays an
 //! uninterpreted option, like any other.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto, MessageOptions};
 
@@ -16,7 +15,7 @@ pub(super) struct Declarations<'a> {
     /// The messages declared by a `message` statement, in order.
     pub(super) explicit: Vec<&'a DescriptorProto>,
     /// The messages declared implicitly by a map or a group, by name.
-    pub(super) implicit: BTreeMap<&'a str, &'a DescriptorProto>,
+    pub(super) implicit: OrdMap<&'a str, &'a DescriptorProto>,
 }
 
 impl<'a> Declarations<'a> {
@@ -29,12 +28,12 @@ impl<'a> Declarations<'a> {
 }
 
 /// Returns the simple names of the messages that the groups among `fields` declare.
-pub(super) fn group_names<'a>(fields: impl Iterator<Item = &'a FieldDescriptorProto>) -> BTreeSet<&'a str> {
+pub(super) fn group_names<'a>(fields: impl Iterator<Item = &'a FieldDescriptorProto>) -> OrdSet<&'a str> {
     fields.filter(|field| field.r#type() == Type::Group).map(|field| simple_name(field.type_name())).collect()
 }
 
 /// Returns whether the message is declared by a map or a group. `groups` names the groups in the message's scope.
-pub(super) fn is_implicit(message: &DescriptorProto, groups: &BTreeSet<&str>) -> bool {
+pub(super) fn is_implicit(message: &DescriptorProto, groups: &OrdSet<&str>) -> bool {
     is_folded(message) || groups.contains(message.name())
 }
 
@@ -123,7 +122,7 @@ fn fold_maps(message: &mut DescriptorProto, scope: &str) {
     message.nested_type.iter_mut().for_each(|nested| fold_maps(nested, &scope));
 
     let entries = message.nested_type.iter_mut().filter(|nested| is_map_entry(nested));
-    let mut entries: BTreeMap<_, _> = entries.map(|entry| (format!(".{scope}.{}", entry.name()), entry)).collect();
+    let mut entries: OrdMap<_, _> = entries.map(|entry| (format!(".{scope}.{}", entry.name()), entry)).collect();
     for field in message.field.iter_mut().filter(|it| it.label() == Label::Repeated && it.r#type() == Type::Message) {
         // Folding derives the entry's name from the field, so fold only entries that already have that name.
         let name = camel_case(&format!("_{}Entry", field.name().trim_end_matches('_')));

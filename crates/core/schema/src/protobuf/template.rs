@@ -1,7 +1,6 @@
 //! Builds a message with a placeholder for every field, and for the first field of each oneof.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use prost_types::field_descriptor_proto::Type;
 
 use super::decode::decode;
@@ -37,7 +36,7 @@ pub(super) fn message<'a>(
     path.push(&message.name);
 
     let mut members = Vec::new();
-    let mut oneofs = BTreeSet::new();
+    let mut oneofs = OrdSet::new();
     for field in &message.fields {
         budget.spend(1 + field.name.len())?;
         if field.oneof.is_none_or(|oneof| oneofs.insert(oneof)) {

@@ -1,12 +1,12 @@
 //! Copies the records and the groups' offsets from the backup into the hidden topic, and publishes it.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_admin::hidden::{GroupKind, Writer};
 use ottla_admin::{Admin, Commits, only};
 use ottla_client_core::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, TopicId};
@@ -99,9 +99,9 @@ impl Completion<'_> {
         topic.retry(async |writer: Writer| writer.publish().await).await.map_err(during("publish the topic"))
     }
 
-    async fn end_offsets(&self, topic: &HiddenTopic<'_>) -> Result<BTreeMap<TopicPartition, Offset>, RestoreError> {
+    async fn end_offsets(&self, topic: &HiddenTopic<'_>) -> Result<OrdMap<TopicPartition, Offset>, RestoreError> {
         let mut missing = Vec::from_iter(self.plan.partitions().map(|plan| topic.partition(plan.log.partition)));
-        let mut ends = BTreeMap::new();
+        let mut ends = OrdMap::new();
 
         // The results are sorted, so an error belongs to the first missing partition.
         let list = async |writer: Writer| {
@@ -184,7 +184,7 @@ impl Completion<'_> {
                 end = chunk.offsets.end;
 
                 if end > committed {
-                    let chunks = BTreeMap::from([(partition.clone(), chunk)]);
+                    let chunks = OrdMap::from([(partition.clone(), chunk)]);
                     let append = async |writer: Writer| only(writer.append(&chunks, None).await);
                     topic.retry(append).await.map_err(during("append records"))?;
                 }
@@ -212,7 +212,7 @@ impl Completion<'_> {
 }
 
 async fn set_log_start(writer: &Writer, partition: &TopicPartition, start: Offset) -> ottla_admin::Result<Offset> {
-    match only(writer.trim(BTreeMap::from([(partition.clone(), start)])).await) {
+    match only(writer.trim(OrdMap::from([(partition.clone(), start)])).await) {
         // A new leader's high watermark may not have reached the committed records yet.
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Err(ErrorCode::OffsetNotAvailable.into()),
         result => result,

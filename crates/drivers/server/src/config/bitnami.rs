@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use ottla_collections::OrdMap;
 use ottla_engine::config::prefixed;
 use ottla_sasl::{Mechanism, jaas};
 
@@ -148,7 +149,7 @@ impl Image<'_> {
             self.sources.put(FILE_KEY, path, ORIGIN);
         }
 
-        let mut scram_users: BTreeMap<_, _> = BTreeMap::new();
+        let mut scram_users: OrdMap<_, _> = OrdMap::new();
         for (mechanism, (user, password)) in
             enabled.iter().flat_map(|mechanism| clients.iter().map(move |login| (mechanism, login)))
         {

@@ -1,7 +1,8 @@
 //! Turns a JAAS file into the `sasl.jaas.config` properties that it stands for.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use ottla_collections::OrdSet;
 use ottla_config::broker;
 use ottla_engine::config::{ConfigError, NodeConfig, prefixed};
 use ottla_sasl::Mechanism;
@@ -22,7 +23,7 @@ pub(super) fn key(listener: &str, mechanism: Mechanism) -> String {
 pub(super) fn apply_file(
     node: &mut NodeConfig,
     system_properties: &BTreeMap<String, String>,
-) -> Result<BTreeSet<String>, ConfigError> {
+) -> Result<OrdSet<String>, ConfigError> {
     let mut missing = used_mechanisms(node);
     missing.retain(|(listener, mechanism)| {
         let key = key(listener, *mechanism);
@@ -30,7 +31,7 @@ pub(super) fn apply_file(
     });
 
     let path = node.properties.get(FILE_KEY).map(|path| path.trim().to_owned()).unwrap_or_default();
-    let mut warnings = BTreeSet::new();
+    let mut warnings = OrdSet::new();
     if missing.is_empty() || path.is_empty() {
         return Ok(warnings);
     }
@@ -50,7 +51,7 @@ pub(super) fn apply_file(
 }
 
 /// Returns the listeners and mechanisms with which the node accepts logins, or logs in to other nodes.
-fn used_mechanisms(node: &NodeConfig) -> BTreeSet<(String, Mechanism)> {
+fn used_mechanisms(node: &NodeConfig) -> OrdSet<(String, Mechanism)> {
     let incoming = node.listeners.iter().filter(|listener| listener.protocol.uses_sasl());
     let incoming = incoming
         .map(|it| (it.name.clone(), node.listener_properties(&[&it.name]), broker::SASL_ENABLED_MECHANISMS.name));
@@ -59,7 +60,7 @@ fn used_mechanisms(node: &NodeConfig) -> BTreeSet<(String, Mechanism)> {
         (node.controller_listener_name(), node.controller_client_properties(), "sasl.mechanism"),
     ];
 
-    let mut used = BTreeSet::new();
+    let mut used = OrdSet::new();
     for (listener, properties, key) in incoming.chain(outgoing) {
         let names = properties.get(key).into_iter().flat_map(|list| list.split(','));
         used.extend(names.filter_map(|name| Some((listener.clone(), Mechanism::from_name(name.trim())?))));

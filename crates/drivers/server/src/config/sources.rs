@@ -6,6 +6,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_config::topic::FLUSH_BEFORE_ACK;
 use ottla_protocol::properties::{self, SyntaxError};
 
@@ -73,7 +74,7 @@ pub enum SourceError {
 /// The merged configuration: for each key, the value from the highest-precedence source.
 #[derive(Debug, Clone, Default)]
 pub struct Sources {
-    values: BTreeMap<String, SourcedValue>,
+    values: OrdMap<String, SourcedValue>,
     duplicate_warnings: Vec<String>,
     /// Problems that are errors only if a listener uses TLS.
     pub(super) tls_errors: Vec<String>,

@@ -1,10 +1,10 @@
 //! Determines the address at which other nodes can reach this machine.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 
 use dns_lookup::AddrInfoHints;
+use ottla_collections::OrdSet;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
 
@@ -13,8 +13,8 @@ const DEFAULT_ROUTE_PROBE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new
 
 /// Returns the host names and IP addresses that a node's certificate needs: loopback, this machine's name and routable
 /// addresses, and every host that the node binds or advertises. A lookup that fails adds nothing.
-pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
-    let mut names = BTreeSet::from(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
+pub async fn own_names(config: &NodeConfig) -> OrdSet<String> {
+    let mut names = OrdSet::from(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
     names.extend(host_name().ok());
 
     let controllers: Vec<_> = config.quorum.endpoints().cloned().collect();
@@ -26,7 +26,7 @@ pub async fn own_names(config: &NodeConfig) -> BTreeSet<String> {
     }
 
     let http = config.http_listener.iter().chain(&config.registry.listener).map(|(host, _)| host);
-    let mut bound: BTreeSet<String> = config.listeners.iter().map(|it| &it.host).chain(http).cloned().collect();
+    let mut bound: OrdSet<String> = config.listeners.iter().map(|it| &it.host).chain(http).cloned().collect();
     bound.retain(|host| !host.is_empty() && !host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()));
 
     for host in bound {

@@ -1,6 +1,5 @@
 //! The JSON API for groups: assignments, lag and the cause of the lag.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Extension;
@@ -8,6 +7,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use ottla_access::acl::{Operation, ResourceType};
+use ottla_collections::OrdMap;
 use ottla_engine::group::GroupReport;
 use ottla_lag::{BlockingTransaction, GroupLag, Measurement, PartitionLag, Trend, redact};
 use ottla_protocol::ids::{NodeId, Offset};
@@ -23,7 +23,7 @@ pub(super) async fn list(State(http_state): State<HttpState>, Extension(client):
     let Some(measurement) = measure(&http_state, &client, None).await else { return shutting_down() };
     let ids = Vec::from_iter(measurement.groups.iter().map(|lag| Arc::clone(&lag.group.id)));
     let reports = http_state.driver.groups(&ids);
-    let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
+    let reports: OrdMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
     let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied()));
     let page = json!({
         "complete": measurement.is_complete(),

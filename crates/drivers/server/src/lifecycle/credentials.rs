@@ -1,12 +1,12 @@
 //! Lets the owner of a running node replace the credentials with which nodes trust each other.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::Address;
 use ottla_client::transport::Connector;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::Properties;
 use ottla_engine::peer::Endpoint;
 use tokio::time::timeout;
@@ -64,7 +64,7 @@ impl NodeCredentials<'_> {
 
     /// Logs in to all other nodes, and returns their certificates in DER, by node id. A broker or voter that does not
     /// respond has `None`. Any other silent controller is left out, because its registration outlives its removal.
-    pub async fn peer_certificates(&self) -> BTreeMap<i32, Option<Vec<u8>>> {
+    pub async fn peer_certificates(&self) -> OrdMap<i32, Option<Vec<u8>>> {
         let connectors = self.security.connectors().borrow().clone();
         let voters = timeout(QUERY_TIMEOUT, Box::pin(self.voters())).await.ok().flatten();
 
@@ -75,7 +75,7 @@ impl NodeCredentials<'_> {
         });
         let certificates = join_all(queries).await;
 
-        let mut found = BTreeMap::new();
+        let mut found = OrdMap::new();
         for ((id, peer), certificate) in peers.iter().zip(certificates) {
             let may_be_voter = voters.as_ref().is_none_or(|voters| voters.contains(id));
             if certificate.is_some() || peer.is_broker || may_be_voter {
@@ -85,11 +85,11 @@ impl NodeCredentials<'_> {
         found
     }
 
-    fn peers(&self) -> BTreeMap<i32, Peer> {
+    fn peers(&self) -> OrdMap<i32, Peer> {
         let settings = self.security.settings();
         let config = &settings.config;
 
-        let mut peers = BTreeMap::new();
+        let mut peers = OrdMap::new();
         self.driver.with_image(|image| {
             for (id, controller) in &image.controllers {
                 let endpoint =
@@ -107,7 +107,7 @@ impl NodeCredentials<'_> {
     }
 
     /// Returns the ids of the voters, unless this node cannot tell.
-    async fn voters(&self) -> Option<BTreeSet<i32>> {
+    async fn voters(&self) -> Option<OrdSet<i32>> {
         let own = self.endpoints.own()?;
         let mut connection = Connection::open(&self.endpoints.connector(&own), &own, Arc::from("ottla")).await.ok()?;
         let quorum = connection.describe_quorum().await.ok()?;

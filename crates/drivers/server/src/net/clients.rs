@@ -1,10 +1,10 @@
 //! Shows the requests of clients to the [`Tracker`], outside the core lock (ADR 0035).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::hash::RandomState;
 use std::sync::{Arc, Weak};
 
+use ottla_collections::OrdMap;
 use ottla_engine::Mono;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::effect::Response;
@@ -137,8 +137,8 @@ pub(super) struct Topics<'a> {
     driver: &'a Arc<Driver>,
     config: &'a NodeConfig,
     /// Many clients use the same topics.
-    names: RefCell<BTreeMap<TopicKey, Option<String>>>,
-    existence: RefCell<BTreeMap<String, bool>>,
+    names: RefCell<OrdMap<TopicKey, Option<String>>>,
+    existence: RefCell<OrdMap<String, bool>>,
 }
 
 impl<'a> Topics<'a> {

@@ -1,8 +1,8 @@
 //! Carries out the faults that rules inject into requests.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Request};
 use ottla_protocol::ids::{NodeId, TopicId};
@@ -38,7 +38,7 @@ pub(super) enum Start {
 pub(super) enum Tracked {
     Fetch(FetchOffsets),
     /// Its group, and the ids of the topics that it names.
-    OffsetFetch(String, BTreeMap<String, Option<TopicId>>),
+    OffsetFetch(String, OrdMap<String, Option<TopicId>>),
 }
 
 /// What happens to a response.
@@ -81,7 +81,7 @@ impl Injector {
         let look_up = |name: &String| (name.clone(), topic_id(driver, name));
         if let RequestBody::Fetch(fetch) = &request.body {
             let named = fetch.topics.iter().filter(|it| it.topic_id.is_zero());
-            let ids = BTreeMap::from_iter(named.map(|it| look_up(&it.topic)));
+            let ids = OrdMap::from_iter(named.map(|it| look_up(&it.topic)));
             let offsets = self.faults.positions()?.on_request(self.node, request, &|name| *ids.get(name)?);
             return offsets.map(Tracked::Fetch);
         }

@@ -21,12 +21,12 @@ mod traffic_history;
 mod transport;
 mod writer;
 
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ottla_access::Principal;
+use ottla_collections::OrdSet;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{ConfigMap, NodeConfig};
 use ottla_engine::effect::{Denial, SecurityChange};
@@ -100,7 +100,7 @@ pub struct Net {
     semaphores: Semaphores,
     security: Arc<Security>,
     /// The Kafka listeners that other machines can reach.
-    reachable_listeners: Mutex<BTreeSet<Arc<str>>>,
+    reachable_listeners: Mutex<OrdSet<Arc<str>>>,
     accept_rate: AcceptRate,
     injector: Option<Injector>,
     pub(crate) traffic_history: Arc<TrafficHistory>,

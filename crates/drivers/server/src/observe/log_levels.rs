@@ -1,9 +1,9 @@
 //! A log filter that clients can change while the node runs (KIP-412).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::event::{LogLevel, Logger, Loggers};
 use parking_lot::{Mutex, RwLock};
 use tracing::level_filters::LevelFilter;
@@ -37,7 +37,7 @@ pub struct LogLevels(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     /// The levels that are not inherited, by target. Always has an entry for `root`.
-    levels: RwLock<BTreeMap<String, LogLevel>>,
+    levels: RwLock<OrdMap<String, LogLevel>>,
     /// The targets in the initial filter, which may be modules that are not in [`LOGGERS`].
     configured: Vec<String>,
     /// Held during a change, so that `tracing` does not cache the results of older levels after those of newer ones.
@@ -82,7 +82,7 @@ impl FromStr for LogLevels {
     fn from_str(text: &str) -> Result<Self, String> {
         // As in Kafka's `log4j2.yaml`, requests are logged only if their own logger is set.
         let defaults = [(Logger::ROOT.to_owned(), LogLevel::Info), (REQUEST.to_owned(), LogLevel::Warn)];
-        let mut levels = BTreeMap::from(defaults);
+        let mut levels = OrdMap::from(defaults);
         for directive in text.split(',').map(str::trim).filter(|directive| !directive.is_empty()) {
             let (name, level) = directive.rsplit_once('=').unwrap_or((Logger::ROOT, directive));
             levels.insert(parse_target(name)?.to_owned(), parse_level(level)?);
@@ -108,7 +108,7 @@ impl Loggers for LogLevels {
     fn list(&self) -> Vec<Logger> {
         let targets = LOGGERS.iter().map(|(target, _)| *target).chain(self.0.configured.iter().map(String::as_str));
         let aliases = LOGGERS.iter().flat_map(|(target, names)| names.iter().map(|name| (*name, *target)));
-        let names: BTreeSet<_> = targets.map(|target| (target, target)).chain(aliases).collect();
+        let names: OrdSet<_> = targets.map(|target| (target, target)).chain(aliases).collect();
 
         let logger = |(name, target): (&str, &str)| Logger {
             name: name.into(),

@@ -1,10 +1,10 @@
 //! The task that drives the registry's [`Service`]: it sends the service's requests, and runs its jobs.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ottla_collections::OrdMap;
 use ottla_engine::Mono;
 use ottla_engine::config::NodeConfig;
 use ottla_protocol::ids::Offset;
@@ -48,9 +48,9 @@ pub(super) struct Task {
     /// The metadata as of this offset of the metadata log.
     metadata: (Option<Offset>, Metadata),
     /// The connections of the components that have no call in flight.
-    connections: BTreeMap<Component, Reconnecting>,
-    responders: BTreeMap<RequestId, oneshot::Sender<Response>>,
-    waiters: BTreeMap<RequestId, OnCaughtUp>,
+    connections: OrdMap<Component, Reconnecting>,
+    responders: OrdMap<RequestId, oneshot::Sender<Response>>,
+    waiters: OrdMap<RequestId, OnCaughtUp>,
 }
 
 impl Task {

@@ -2,13 +2,13 @@
 //!
 //! Clients choose most of the logged text, so it is truncated and logged in string fields, which are escaped.
 
-use std::collections::BTreeMap;
 use std::hash::RandomState;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::Principal;
 use ottla_access::acl::Action;
+use ottla_collections::OrdMap;
 use ottla_engine::effect::Denial;
 use ottla_engine::log_limiter::{LogLimit, LogLimiter};
 use ottla_usage::{FailedLogin, FailedLogins};
@@ -30,7 +30,7 @@ pub(crate) struct Audit {
     denials: AtomicU64,
     pub(crate) recent_denials: Mutex<RecentDenials>,
     failed_logins: Mutex<FailedLogins>,
-    authentications: Mutex<BTreeMap<String, Authentications>>,
+    authentications: Mutex<OrdMap<String, Authentications>>,
 }
 
 /// The number of authentications on one listener.
@@ -125,7 +125,7 @@ impl Audit {
     }
 
     /// Returns the number of authentications, by listener.
-    pub(crate) fn authentications(&self) -> BTreeMap<String, Authentications> {
+    pub(crate) fn authentications(&self) -> OrdMap<String, Authentications> {
         self.authentications.lock().clone()
     }
 }

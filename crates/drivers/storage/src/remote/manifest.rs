@@ -3,10 +3,10 @@
 //! A segment has three objects: its batches, its concatenated indexes, and a manifest that describes both. The plugin
 //! ignores unknown fields in `remoteLogSegmentMetadata`, so Ottla adds checksums there.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use base64::Engine as _;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, LogId, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::records::{Compression, MAX_DECOMPRESSED_BYTES, crc32c, crc32c_append, decompress};
 use ottla_storage_api::log::EpochCache;
@@ -100,14 +100,14 @@ struct Metadata {
     max_timestamp_ms: i64,
     broker_id: i32,
     event_timestamp_ms: i64,
-    segment_leader_epochs: BTreeMap<i32, i64>,
+    segment_leader_epochs: OrdMap<i32, i64>,
     #[serde(default)]
     txn_idx_empty: bool,
     /// The CRC-32C of each chunk, followed by that of the indexes and of this manifest's other fields.
     #[serde(default)]
     ottla_checksums: Vec<u32>,
     #[serde(flatten, skip_serializing)]
-    unknown: BTreeMap<String, serde_json::Value>,
+    unknown: OrdMap<String, serde_json::Value>,
 }
 
 /// One unit of download.
@@ -172,7 +172,7 @@ impl Manifest {
             segment_leader_epochs: segment.epochs.entries().iter().map(|(epoch, at)| (epoch.get(), at.get())).collect(),
             txn_idx_empty: !segment.has_abort_markers,
             ottla_checksums: checksums,
-            unknown: BTreeMap::new(),
+            unknown: OrdMap::new(),
         };
 
         let version = "1".to_owned();

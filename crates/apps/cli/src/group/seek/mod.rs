@@ -3,10 +3,9 @@
 mod preview;
 mod selection;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use clap::{ArgGroup, Args};
 use ottla_client::{Offset, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_operations::changes::{GroupSeeks, OffsetReset};
 use ottla_operations::failure;
 use ottla_operations::plan::Approved;
@@ -152,8 +151,8 @@ async fn apply(reset: Approved<OffsetReset>, args: &SeekArgs, cx: &Context) -> R
 
 /// Returns where the groups move to, and in which partitions.
 async fn destination(args: &SeekArgs, cx: &Context) -> Result<(Destination, Scope)> {
-    let mut named = BTreeSet::new();
-    for name in BTreeSet::from_iter(&args.topics) {
+    let mut named = OrdSet::new();
+    for name in OrdSet::from_iter(&args.topics) {
         named.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
     }
 
@@ -173,9 +172,9 @@ async fn destination(args: &SeekArgs, cx: &Context) -> Result<(Destination, Scop
 /// Returns the offsets of the group `source` in the `named` partitions, or in all if there are none.
 async fn copied_offsets(
     source: &str,
-    named: &BTreeSet<TopicPartition>,
+    named: &OrdSet<TopicPartition>,
     cx: &Context,
-) -> Result<BTreeMap<TopicPartition, Offset>> {
+) -> Result<OrdMap<TopicPartition, Offset>> {
     let mut offsets = match offsets_to_copy(&cx.admin().await?, source).await {
         Ok(offsets) => offsets,
         Err(failure::Error::Client(error)) => return Err(explain_error(cx, source, error).await),
@@ -191,8 +190,8 @@ async fn copied_offsets(
 }
 
 /// Checks that the partitions in `--offsets` exist.
-async fn given_offsets(given: &[(TopicPartition, Offset)], cx: &Context) -> Result<BTreeMap<TopicPartition, Offset>> {
-    let offsets = BTreeMap::from_iter(given.iter().cloned());
+async fn given_offsets(given: &[(TopicPartition, Offset)], cx: &Context) -> Result<OrdMap<TopicPartition, Offset>> {
+    let offsets = OrdMap::from_iter(given.iter().cloned());
     for (name, indexes) in ottla_operations::by_topic(offsets.keys().cloned()) {
         topic::select(&topic::find(cx, &name).await?, &indexes)?;
     }

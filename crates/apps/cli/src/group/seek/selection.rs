@@ -1,9 +1,8 @@
 //! Chooses the groups that a seek moves, and their partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{ErrorCode, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::share::PROGRESS_GROUP_SUFFIX;
 use ottla_operations::groups::{self, describe_each};
 use ottla_operations::seek::{Selection, default_partitions};
@@ -18,21 +17,21 @@ use crate::outcome::abbreviate;
 pub(super) enum Scope {
     /// Those in which each group has an offset.
     Committed,
-    Partitions(BTreeSet<TopicPartition>),
+    Partitions(OrdSet<TopicPartition>),
 }
 
 /// The groups that the user has named, or the candidates for `--all-groups`.
 pub(super) struct Groups {
-    descriptions: BTreeMap<String, GroupDescription>,
+    descriptions: OrdMap<String, GroupDescription>,
     /// For the plan.
     pub(super) warnings: Vec<String>,
 }
 
 impl Groups {
     pub(super) async fn find(args: &SeekArgs, cx: &Context) -> Result<Self> {
-        let ids = if args.all_groups { all_ids(cx).await? } else { BTreeSet::from_iter(args.groups.iter().cloned()) };
+        let ids = if args.all_groups { all_ids(cx).await? } else { OrdSet::from_iter(args.groups.iter().cloned()) };
 
-        let mut descriptions = BTreeMap::new();
+        let mut descriptions = OrdMap::new();
         for (id, described) in describe_each(&cx.admin().await?, ids).await? {
             let is_missing = described.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound));
             let group = match described {
@@ -79,7 +78,7 @@ impl Groups {
             Scope::Partitions(partitions) => {
                 for selection in &mut selections {
                     // `--all-groups` must not give a group offsets in a topic that it does not consume.
-                    let consumed = BTreeSet::from_iter(selection.offsets.partitions().map(|it| &it.topic));
+                    let consumed = OrdSet::from_iter(selection.offsets.partitions().map(|it| &it.topic));
                     let moved = partitions.iter().filter(|it| !args.all_groups || consumed.contains(&it.topic));
                     selection.partitions = moved.cloned().collect();
                 }
@@ -131,7 +130,7 @@ impl Groups {
 }
 
 /// Lists the groups whose members consume records.
-async fn all_ids(cx: &Context) -> Result<BTreeSet<String>> {
+async fn all_ids(cx: &Context) -> Result<OrdSet<String>> {
     let listing = groups::list(&cx.admin().await?).await?;
     if let Some(warning) = listing.warnings.first() {
         let error = Error::new(Exit::Failure, "cannot list all groups").why(warning);

@@ -1,8 +1,8 @@
 //! Deletes a group, as `ottla group delete` does.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_operations::changes::GroupDeletion;
 use ottla_operations::plan::Approved;
 use ottla_operations::{by_topic, groups};
@@ -21,7 +21,7 @@ pub(super) struct DeleteGroup {
 impl Change for DeleteGroup {
     type Plan = GroupDeletion;
     /// The partitions whose committed offsets are deleted, by topic.
-    type Output = BTreeMap<Arc<str>, Vec<i32>>;
+    type Output = OrdMap<Arc<str>, Vec<i32>>;
 
     fn examples() -> Vec<Value> {
         vec![json!({ "group": "billing" })]

@@ -3,12 +3,12 @@
 //! A node already has a lag monitor, whose measurements are shared by all users and must be redacted for each of them.
 //! `ottla console` has only one identity, and measures lag as a Kafka client, starting at the first request.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_client::Admin;
 use ottla_client::access::acl::{Operation, ResourceType};
+use ottla_collections::OrdSet;
 use ottla_lag::Measurement;
 use ottla_operations::Listing;
 use ottla_operations::lag::{GroupHistory, GroupLag, History, LagClient};
@@ -159,7 +159,7 @@ impl GroupMonitor {
         // Drop the history of deleted groups only after a complete measurement. A group may also be missing because its
         // coordinator is down.
         if is_whole_cluster && groups.warnings.is_empty() {
-            let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group.id).collect();
+            let ids: OrdSet<_> = groups.items.iter().map(|it| &*it.group.id).collect();
             history.retain(|id| ids.contains(id));
         }
 

@@ -1,9 +1,9 @@
 //! Resets a group's offsets, as `ottla group seek` does. To undo a reset, reset to the previous offsets.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Offset, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_operations::changes::OffsetReset;
 use ottla_operations::groups::{self, Offsets, describe, require_empty};
 use ottla_operations::offsets::Position;
@@ -174,7 +174,7 @@ impl ResetOffsets {
     }
 
     /// Returns the offsets to commit, if the target gives one for each partition instead of a position.
-    async fn exact_offsets(&self, user: &User) -> Result<Option<BTreeMap<TopicPartition, Offset>>> {
+    async fn exact_offsets(&self, user: &User) -> Result<Option<OrdMap<TopicPartition, Offset>>> {
         if let ResetTarget::Offsets(offsets) = &self.to {
             if self.topic.is_some() || self.partition.is_some() {
                 return Err(ApiError::invalid("offsets cannot be combined with a topic or a partition"));
@@ -223,7 +223,7 @@ impl From<Seek> for PartitionReset {
     }
 }
 
-fn by_partition(offsets: &[CommittedOffset]) -> BTreeMap<TopicPartition, Offset> {
+fn by_partition(offsets: &[CommittedOffset]) -> OrdMap<TopicPartition, Offset> {
     offsets
         .iter()
         .map(|it| (TopicPartition::new(Arc::clone(&it.topic), it.partition), Offset::new(it.offset.0)))

@@ -1,10 +1,10 @@
 //! The JSON forms of a lag measurement.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{MemberDescription, Tasks};
+use ottla_collections::OrdMap;
 use ottla_health::own::OwnGroup;
 use ottla_health::{Severity, rules};
 use ottla_operations::by_topic;
@@ -90,7 +90,7 @@ pub(super) struct GroupMember {
     client_id: String,
     client_host: String,
     /// The assigned partitions, by topic.
-    assignment: BTreeMap<Arc<str>, Vec<i32>>,
+    assignment: OrdMap<Arc<str>, Vec<i32>>,
     /// Null unless the group is a streams group.
     tasks: Option<StreamsTasks>,
 }

@@ -1,8 +1,7 @@
 //! The snippet for franz-go.
 
-use std::collections::BTreeSet;
-
 use ottla_access::scram::ScramMechanism;
+use ottla_collections::OrdSet;
 use ottla_sasl::Mechanism;
 
 use super::endpoint::{CA_FILE, Endpoint, IDENTITY_FILE, PASSWORD_VARIABLE, TOKEN_FILE, USER_VARIABLE};
@@ -13,7 +12,7 @@ const MODULE: &str = "github.com/twmb/franz-go/pkg";
 /// The parts of the program that depend on the security settings. Go rejects an unused import.
 #[derive(Default)]
 struct Security {
-    standard_packages: BTreeSet<&'static str>,
+    standard_packages: OrdSet<&'static str>,
     client_packages: Vec<&'static str>,
     statements: Vec<String>,
     options: Vec<String>,

@@ -14,13 +14,14 @@ mod events;
 mod process;
 mod transaction;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use ottla_client_core::{
     Client, CommitId, Consumer, GroupMetadata, Now, PartitionOffset, Producer, SeekTo as Place, TopicPartition,
     TransactionState,
 };
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 
 use super::app::{ClientApp, part_of};
@@ -57,7 +58,7 @@ pub(super) struct ConsumerApp {
     /// transactional commit, and fences the consumer if it has lost its partitions since that poll.
     polled_as: Option<GroupMetadata>,
     /// The offsets to which the consumer rewinds if the transaction aborts.
-    uncommitted_from: BTreeMap<TopicPartition, Offset>,
+    uncommitted_from: OrdMap<TopicPartition, Offset>,
     /// The offsets of the transaction that is being committed.
     committing: Vec<PartitionOffset>,
     /// Whether the application is blocked in a poll.
@@ -112,7 +113,7 @@ impl ConsumerApp {
             commit_due_us: None,
             commit: None,
             polled_as: None,
-            uncommitted_from: BTreeMap::new(),
+            uncommitted_from: OrdMap::new(),
             committing: Vec::new(),
             is_polling: false,
             has_failed: false,

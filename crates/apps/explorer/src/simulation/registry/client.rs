@@ -1,9 +1,9 @@
 //! The registry client inside a serializer or deserializer. It makes one call at a time and caches the results, so an
 //! application needs the registry only for a schema that it has not seen yet.
 
-use std::collections::BTreeMap;
 use std::task::{Poll, ready};
 
+use ottla_collections::OrdMap;
 use serde_json::Value;
 
 use super::schemas::{SerdeError, unframe};
@@ -13,8 +13,8 @@ use crate::simulation::context::Context;
 
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct RegistryClient {
-    ids: BTreeMap<(Name, OrderSchema), i32>,
-    schemas: BTreeMap<i32, OrderSchema>,
+    ids: OrdMap<(Name, OrderSchema), i32>,
+    schemas: OrdMap<i32, OrderSchema>,
     /// The call in flight.
     call: Option<Call>,
     is_sent: bool,

@@ -1,16 +1,16 @@
 //! Per-topic lists of throttled replicas, and the config changes that add or remove the entries for a move.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client::NodeId;
 use ottla_client::admin::ConfigResource;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::{broker, topic};
 
 use crate::reassign::Move;
 
 /// The configs to set or remove, by resource.
-pub(super) type Changes = BTreeMap<ConfigResource, Vec<(String, Option<String>)>>;
+pub(super) type Changes = OrdMap<ConfigResource, Vec<(String, Option<String>)>>;
 
 /// The side of replication that a throttle applies to: leader or follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,9 +51,9 @@ impl Side {
 #[derive(Debug, Default)]
 pub(super) struct Lists {
     /// The listed brokers, by partition.
-    pairs: BTreeMap<(Arc<str>, Side), BTreeMap<i32, BTreeSet<i32>>>,
+    pairs: OrdMap<(Arc<str>, Side), OrdMap<i32, OrdSet<i32>>>,
     /// The lists whose value is `*`. Moves never set `*`, so these lists are left unchanged.
-    wildcards: BTreeSet<(Arc<str>, Side)>,
+    wildcards: OrdSet<(Arc<str>, Side)>,
 }
 
 impl Lists {
@@ -92,7 +92,7 @@ impl Lists {
     /// Reconstructs moves from the list entries. Only the fields that affect throttles are meaningful.
     pub(super) fn listed_moves(&self) -> Vec<Move> {
         let partitions = self.pairs.iter().flat_map(|((topic, _), list)| list.keys().map(move |index| (topic, *index)));
-        let moves = BTreeSet::from_iter(partitions).into_iter().map(|(topic, partition)| {
+        let moves = OrdSet::from_iter(partitions).into_iter().map(|(topic, partition)| {
             let planned = Move { topic: Arc::clone(topic), partition, ..Move::default() };
             let [from, to] =
                 Side::BOTH.map(|side| self.listed(&planned, side).into_iter().flatten().copied().collect());
@@ -104,13 +104,13 @@ impl Lists {
     /// For each move, sets its partition's throttled replicas to the result of `brokers`. Returns the config changes
     /// needed to store the updated lists.
     pub(super) fn replace(&mut self, moves: &[&Move], brokers: impl Fn(Side, &Move) -> Vec<i32>) -> Changes {
-        let mut changed = BTreeSet::new();
+        let mut changed = OrdSet::new();
         for (planned, side) in moves.iter().flat_map(|planned| Side::BOTH.map(|side| (*planned, side))) {
             let key = (Arc::clone(&planned.topic), side);
             self.pairs
                 .entry(key.clone())
                 .or_default()
-                .insert(planned.partition, BTreeSet::from_iter(brokers(side, planned)));
+                .insert(planned.partition, OrdSet::from_iter(brokers(side, planned)));
             changed.insert(key);
         }
 
@@ -127,7 +127,7 @@ impl Lists {
         changes
     }
 
-    fn listed(&self, planned: &Move, side: Side) -> Option<&BTreeSet<i32>> {
+    fn listed(&self, planned: &Move, side: Side) -> Option<&OrdSet<i32>> {
         self.pairs.get(&(Arc::clone(&planned.topic), side))?.get(&planned.partition)
     }
 

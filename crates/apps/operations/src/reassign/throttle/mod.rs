@@ -9,11 +9,10 @@
 
 mod lists;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_config::balancer::MOVING_PARTITIONS;
 
 use self::lists::{Changes, Lists, Side, rate_changes};
@@ -40,7 +39,7 @@ pub(crate) async fn set(admin: &Admin, moves: &[Move], bytes_per_second: u64) ->
 /// # Errors
 /// Fails if a config cannot be changed. Some changes may have been made.
 pub(crate) async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
-    let mut by_topic = BTreeMap::<&str, Vec<String>>::new();
+    let mut by_topic = OrdMap::<&str, Vec<String>>::new();
     for planned in moves.iter().filter(|it| it.copies_data()) {
         by_topic.entry(&planned.topic).or_default().push(planned.partition.to_string());
     }
@@ -62,7 +61,7 @@ pub(crate) async fn delegate(admin: &Admin, moves: &[Move]) -> Result<()> {
 pub async fn remove_ended(admin: &Admin, moves: &[Move]) -> Result<usize> {
     let running = Move::list(admin).await?;
     let mut lists = read_lists(admin, moves.iter().map(|it| &*it.topic)).await?;
-    let partitions = BTreeSet::from_iter(running.iter().map(Move::topic_partition));
+    let partitions = OrdSet::from_iter(running.iter().map(Move::topic_partition));
     let ended = moves.iter().filter(|it| !partitions.contains(&it.topic_partition()));
     let ended = Vec::from_iter(ended.filter(|it| lists.has_temporary_throttle(it)));
     remove(admin, &mut lists, &ended, &running).await
@@ -101,8 +100,8 @@ async fn remove(admin: &Admin, lists: &mut Lists, moves: &[&Move], others: &[Mov
 pub(super) async fn read_rates(admin: &Admin, moves: &[Move]) -> Result<Vec<Option<u64>>> {
     let lists = read_lists(admin, moves.iter().map(|it| &*it.topic)).await?;
     let throttled = Vec::from_iter(moves.iter().map(|it| lists.throttled_brokers(it)));
-    let live = BTreeSet::from_iter(admin.brokers().await?.into_iter().map(|it| it.id));
-    let brokers = BTreeSet::from_iter(throttled.iter().flatten().map(|(_, id)| NodeId::new(*id)));
+    let live = OrdSet::from_iter(admin.brokers().await?.into_iter().map(|it| it.id));
+    let brokers = OrdSet::from_iter(throttled.iter().flatten().map(|(_, id)| NodeId::new(*id)));
     let brokers = Vec::from_iter(brokers.intersection(&live).copied().map(ConfigResource::Broker));
 
     let names = Side::BOTH.map(|side| side.rate_config().to_owned());
@@ -117,7 +116,7 @@ pub(super) async fn read_rates(admin: &Admin, moves: &[Move]) -> Result<Vec<Opti
 }
 
 async fn read_lists(admin: &Admin, topics: impl Iterator<Item = &str>) -> Result<Lists> {
-    let topics = BTreeMap::from_iter(topics.map(|topic| (ConfigResource::Topic(topic.to_owned()), topic)));
+    let topics = OrdMap::from_iter(topics.map(|topic| (ConfigResource::Topic(topic.to_owned()), topic)));
     let names = Side::BOTH.map(|side| side.list_config().to_owned());
     let mut lists = Lists::default();
     for (resource, entries) in admin.describe_named_configs(Vec::from_iter(topics.keys().cloned()), &names).await {
@@ -134,8 +133,8 @@ async fn read_lists(admin: &Admin, topics: impl Iterator<Item = &str>) -> Result
 }
 
 /// Returns the live brokers that take part in `moves`.
-async fn live_brokers(admin: &Admin, moves: &[&Move]) -> Result<BTreeSet<i32>> {
-    let involved = BTreeSet::from_iter(moves.iter().flat_map(|it| it.from.iter().chain(&it.to)).copied());
+async fn live_brokers(admin: &Admin, moves: &[&Move]) -> Result<OrdSet<i32>> {
+    let involved = OrdSet::from_iter(moves.iter().flat_map(|it| it.from.iter().chain(&it.to)).copied());
     Ok(admin.brokers().await?.into_iter().map(|it| it.id.get()).filter(|id| involved.contains(id)).collect())
 }
 

@@ -1,6 +1,8 @@
 //! Ranks the keys of a sample.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
+
+use ottla_collections::OrdSet;
 
 use super::sample::Sampled;
 
@@ -9,7 +11,7 @@ use super::sample::Sampled;
 pub(super) struct Tally {
     /// The record from which to read the key. It is the newest in its partition, which compaction removes last.
     pub(super) example: Sampled,
-    pub(super) partitions: BTreeSet<i32>,
+    pub(super) partitions: OrdSet<i32>,
     pub(super) sampled_records: usize,
     /// The fractions of all ranked records, and of their bytes.
     pub(super) share: f64,
@@ -24,7 +26,7 @@ pub(super) fn rank<'a>(records: impl IntoIterator<Item = &'a Sampled>) -> Vec<Ta
     for record in records {
         let tally = by_key.entry(record.key_hash).or_insert_with(|| Tally {
             example: *record,
-            partitions: BTreeSet::new(),
+            partitions: OrdSet::new(),
             sampled_records: 0,
             share: 0.0,
             byte_share: 0.0,

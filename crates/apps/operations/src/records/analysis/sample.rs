@@ -5,13 +5,13 @@
 //! misrepresented, as it would be by the last N records of each partition.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 use std::time::Duration;
 
 use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_lag::LogBounds;
 use tokio::time::{Instant, timeout_at};
 
@@ -52,7 +52,7 @@ pub(super) struct Sample {
 
 /// The offsets to draw from, by partition index.
 #[derive(Debug)]
-pub(super) struct Population(BTreeMap<i32, Result<Source, ReadError>>);
+pub(super) struct Population(OrdMap<i32, Result<Source, ReadError>>);
 
 #[derive(Debug)]
 struct Source {
@@ -70,7 +70,7 @@ impl Population {
         let limited = admin.limited_to(DETAIL_TIMEOUT);
         let mut located = Box::pin(locate(&limited, &online, from, IsolationLevel::ReadCommitted)).await;
 
-        let mut sources = BTreeMap::new();
+        let mut sources = OrdMap::new();
         for (partition, described) in partitions() {
             let source = match located.remove(&partition) {
                 Some(Ok(found)) => {
@@ -104,10 +104,10 @@ impl Population {
         let hasher = RandomState::new();
         let mut matcher = Matcher::accepting_all();
         let mut sample = Sample { is_complete: true, ..Sample::default() };
-        let mut failures = BTreeMap::new();
+        let mut failures = OrdMap::new();
 
         // The total length of the strata that were read in each partition.
-        let mut represented = BTreeMap::<i32, u64>::new();
+        let mut represented = OrdMap::<i32, u64>::new();
         for (source, stratum) in self.strata(size) {
             let index = source.partition.partition.get();
             if failures.contains_key(&index) {
@@ -160,8 +160,8 @@ impl Population {
         strata
     }
 
-    fn warnings(&self, represented: &BTreeMap<i32, u64>, failures: &BTreeMap<i32, ReadError>) -> Vec<String> {
-        let mut affected = BTreeMap::<_, Vec<i32>>::new();
+    fn warnings(&self, represented: &OrdMap<i32, u64>, failures: &OrdMap<i32, ReadError>) -> Vec<String> {
+        let mut affected = OrdMap::<_, Vec<i32>>::new();
         for (index, source) in &self.0 {
             let offsets = represented.get(index).copied().unwrap_or(0);
             let why = match (source, failures.get(index)) {

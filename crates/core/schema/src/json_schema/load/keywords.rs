@@ -1,8 +1,8 @@
 //! Reads the keywords of one subschema into a [`Node`]. Unknown keywords, and those of later drafts, are ignored.
 
-use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
+use ottla_collections::OrdSet;
 use serde_json::Number;
 
 use super::Loader;
@@ -313,7 +313,7 @@ fn boolean(value: &Json, keyword: &str) -> Result<bool, String> {
     if let Json::Bool(value) = value { Ok(*value) } else { Err(must_be(keyword, "a boolean")) }
 }
 
-fn names(value: &Json, keyword: &str) -> Result<BTreeSet<String>, String> {
+fn names(value: &Json, keyword: &str) -> Result<OrdSet<String>, String> {
     let error = || format!("`{keyword}` has {} in place of an array of strings", summary(value));
     let elements = value.as_array().ok_or_else(error)?;
     elements.iter().map(|name| name.as_str().map(str::to_owned).ok_or_else(error)).collect()

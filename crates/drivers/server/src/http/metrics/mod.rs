@@ -102,13 +102,14 @@ impl Exporter {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+
+    use ottla_collections::OrdSet;
 
     use super::*;
 
     #[test]
     fn definitions_are_valid_in_both_text_formats() {
-        let mut families = BTreeSet::new();
+        let mut families = OrdSet::new();
         for Metric { name, kind, help, .. } in METRICS.iter().flat_map(|(_, metrics)| *metrics) {
             assert_eq!(name.ends_with("_total"), *kind == MetricType::Counter, "{name}");
             assert!(!help.contains(['"', '\\', '\n']), "{name}");

@@ -1,10 +1,10 @@
 //! Counts the problems that a node can see, for the alerts. The node sends no request for them, so they are also
 //! available while the rest of the cluster is not.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::TopicPartition;
+use ottla_collections::OrdMap;
 use ottla_config::replication::{MinInsyncReplicas, SAFE_REPLICAS};
 use ottla_engine::config::{Layers, NodeConfig};
 use ottla_engine::metadata::{ConfigResource, Image, Topic};
@@ -55,7 +55,7 @@ fn mirror_lags(scrape: &Scrape, out: &mut Page) {
 }
 
 fn count_by_kind(scrape: &Scrape, out: &mut Page) {
-    let mut counts = BTreeMap::<_, usize>::new();
+    let mut counts = OrdMap::<_, usize>::new();
     for root in &health(scrape).problems {
         for problem in root.with_effects().filter(|problem| causes_alert(problem)) {
             *counts.entry((problem.kind, problem.severity, root.kind)).or_default() += 1;
@@ -68,7 +68,7 @@ fn count_by_kind(scrape: &Scrape, out: &mut Page) {
 }
 
 fn count_by_group(scrape: &Scrape, out: &mut Page) {
-    let mut counts = BTreeMap::<_, usize>::new();
+    let mut counts = OrdMap::<_, usize>::new();
     for problem in health(scrape).problems.iter().filter(|problem| problem.area == Area::Groups) {
         if let Some(Subject::Group { group }) = problem.subjects.first() {
             *counts.entry((group, problem.kind)).or_default() += 1;

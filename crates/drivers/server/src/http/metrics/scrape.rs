@@ -1,10 +1,11 @@
 //! Reads the state that the metrics describe, once per scrape.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use ottla_collections::OrdMap;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::memory::BudgetReport;
@@ -63,7 +64,7 @@ pub(super) struct Scrape {
     /// The size of each open log, in bytes.
     pub(super) log_sizes: HashMap<LogId, u64>,
     /// The topics that have a replica on this node.
-    pub(super) topics: BTreeMap<Arc<str>, TopicUsage>,
+    pub(super) topics: OrdMap<Arc<str>, TopicUsage>,
     pub(super) remote: RemoteStatus,
     pub(super) transactions: TransactionReport,
     /// The monitored groups that this node coordinates, in the order in which the series limit admits them.
@@ -133,8 +134,8 @@ fn topics(
     replicas: &[ReplicaReport],
     log_sizes: &HashMap<LogId, u64>,
     counters: &Counters,
-) -> BTreeMap<Arc<str>, TopicUsage> {
-    let mut topics = BTreeMap::new();
+) -> OrdMap<Arc<str>, TopicUsage> {
+    let mut topics = OrdMap::new();
     for ReplicaReport { log, name, .. } in replicas {
         let unsized_usage = || TopicUsage { traffic: counters.traffic.of_topic(&name.topic), size_bytes: 0 };
         let usage = topics.entry(Arc::clone(&name.topic)).or_insert_with(unsized_usage);

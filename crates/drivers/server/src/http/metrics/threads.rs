@@ -1,7 +1,8 @@
 //! Metrics of the core lock, the thread pools and flushes.
 
-use std::collections::BTreeMap;
 use std::ops::AddAssign;
+
+use ottla_collections::OrdMap;
 
 use super::definition::{Metric, counter, gauge, histogram};
 use super::scrape::Scrape;
@@ -39,8 +40,8 @@ pub(super) const METRICS: &[Metric] = &[
 ];
 
 /// Adds up the values of the pools with the same name, of which each log directory has its own.
-fn sum_by_name<T: Default + AddAssign>(scrape: &Scrape, value_of: fn(&Pool) -> Option<T>) -> BTreeMap<&'static str, T> {
-    let mut sums: BTreeMap<&str, T> = BTreeMap::new();
+fn sum_by_name<T: Default + AddAssign>(scrape: &Scrape, value_of: fn(&Pool) -> Option<T>) -> OrdMap<&'static str, T> {
+    let mut sums: OrdMap<&str, T> = OrdMap::new();
     for pool in scrape.node.driver.pools() {
         if let Some(value) = value_of(pool) {
             *sums.entry(pool.name()).or_default() += value;

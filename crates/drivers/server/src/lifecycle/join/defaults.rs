@@ -1,10 +1,10 @@
 //! Reads the defaults of a cluster's brokers with DescribeConfigs.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::transport::Connector;
+use ottla_collections::OrdMap;
 use ottla_engine::config::cluster_defaults::Description;
 use ottla_engine::peer::Endpoint;
 use ottla_runtime::discovery;
@@ -21,7 +21,7 @@ use crate::peers::{Connection, Connectors, PeerError};
 /// Every broker failed in a way that a retry cannot fix.
 pub async fn describe_defaults(
     connectors: &Connectors,
-    brokers: &BTreeMap<i32, Endpoint>,
+    brokers: &OrdMap<i32, Endpoint>,
 ) -> Result<Vec<Description>, JoinError> {
     let mut retry = Retry::default();
     loop {
@@ -40,7 +40,7 @@ pub async fn describe_defaults(
 /// Every broker failed. The error describes a permanent failure if there is one, and is retriable otherwise.
 pub async fn try_describe_defaults(
     connectors: &Connectors,
-    brokers: &BTreeMap<i32, Endpoint>,
+    brokers: &OrdMap<i32, Endpoint>,
     limit: Duration,
 ) -> Result<Vec<Description>, JoinError> {
     let mut queries = JoinSet::new();

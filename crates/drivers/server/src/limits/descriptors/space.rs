@@ -1,12 +1,12 @@
 //! Measures free space for metrics and health checks, which must respond while a volume hangs.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
+use ottla_collections::OrdSet;
 use ottla_storage::DiskSpace;
 use parking_lot::Mutex;
 
@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Debug, Default)]
 pub(super) struct SpaceProbe {
     /// The paths with an overdue measurement. They are skipped, so that hung threads do not pile up.
-    overdue: Arc<Mutex<BTreeSet<PathBuf>>>,
+    overdue: Arc<Mutex<OrdSet<PathBuf>>>,
 }
 
 impl SpaceProbe {

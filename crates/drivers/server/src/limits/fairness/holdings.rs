@@ -1,21 +1,23 @@
 //! Finds the owner that holds the most of a resource.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::hash::Hash;
+
+use ottla_collections::OrdSet;
 
 /// Numbered items and their owners. A lower number means an older item. Every operation takes logarithmic time.
 #[derive(Debug)]
 pub(crate) struct Holdings<O> {
     owners: HashMap<u64, O>,
-    items: HashMap<O, BTreeSet<u64>>,
+    items: HashMap<O, OrdSet<u64>>,
     /// Each owner's number of items, and its oldest item.
-    ranking: BTreeSet<(usize, Reverse<u64>)>,
+    ranking: OrdSet<(usize, Reverse<u64>)>,
 }
 
 impl<O> Default for Holdings<O> {
     fn default() -> Self {
-        Self { owners: HashMap::new(), items: HashMap::new(), ranking: BTreeSet::new() }
+        Self { owners: HashMap::new(), items: HashMap::new(), ranking: OrdSet::new() }
     }
 }
 
@@ -37,7 +39,7 @@ impl<O: Clone + Eq + Hash> Holdings<O> {
     }
 
     pub(crate) fn count_of(&self, owner: &O) -> usize {
-        self.items.get(owner).map_or(0, BTreeSet::len)
+        self.items.get(owner).map_or(0, OrdSet::len)
     }
 
     /// Returns the oldest item of the owner with the most items, and the number of that owner's items.
@@ -45,8 +47,8 @@ impl<O: Clone + Eq + Hash> Holdings<O> {
         self.ranking.last().map(|(count, Reverse(item))| (*item, *count))
     }
 
-    fn edit(&mut self, owner: O, edit: impl FnOnce(&mut BTreeSet<u64>) -> bool) {
-        let rank = |items: &BTreeSet<u64>| Some((items.len(), Reverse(*items.first()?)));
+    fn edit(&mut self, owner: O, edit: impl FnOnce(&mut OrdSet<u64>) -> bool) {
+        let rank = |items: &OrdSet<u64>| Some((items.len(), Reverse(*items.first()?)));
         let mut items = self.items.remove(&owner).unwrap_or_default();
         rank(&items).map(|old| self.ranking.remove(&old));
         edit(&mut items);

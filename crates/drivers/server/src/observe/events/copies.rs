@@ -1,11 +1,11 @@
 //! Sends this node's events to the next two brokers, so that they can be read while the node is down. Clients cannot
 //! reach a dedicated controller at all.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ottla_collections::OrdMap;
 use ottla_engine::metadata::Image;
 use ottla_engine::peer::Endpoint;
 use ottla_extension::report::{Report as _, StoreEventsRequest};
@@ -31,12 +31,12 @@ pub(super) struct Copies {
     driver: Arc<Driver>,
     endpoints: Endpoints,
     /// The history's position up to which each target has the events.
-    positions: BTreeMap<Target, u64>,
+    positions: OrdMap<Target, u64>,
 }
 
 impl Copies {
     pub(super) const fn new(log: Arc<EventLog>, driver: Arc<Driver>, endpoints: Endpoints) -> Self {
-        Self { log, driver, endpoints, positions: BTreeMap::new() }
+        Self { log, driver, endpoints, positions: OrdMap::new() }
     }
 
     /// Sends each target the events that it lacks.

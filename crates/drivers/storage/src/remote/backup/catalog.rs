@@ -1,4 +1,4 @@
-//! The state of a backup after one entry of its catalog. The maps are `BTreeMap`s because they are serialized.
+//! The state of a backup after one entry of its catalog.
 //!
 //! No broker can copy the whole cluster at one moment, so the catalog works out what is complete from [`Stamp`]s. After
 //! a round, a broker puts the round's stamp on itself and on each partition that it has copied in full. The oldest of
@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::{LogId, NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::records::crc32c;
@@ -39,19 +40,19 @@ pub(super) struct Catalog {
     pub(super) point: Point,
     pub(super) metadata: Option<Metadata>,
     /// The unfenced brokers. `metadata` has all that each one knew at its stamp.
-    pub(super) brokers: BTreeMap<i32, Option<Stamp>>,
+    pub(super) brokers: OrdMap<i32, Option<Stamp>>,
     /// The partitions in `metadata`.
-    pub(super) logs: BTreeMap<LogKey, CatalogLog>,
+    pub(super) logs: OrdMap<LogKey, CatalogLog>,
     /// The deleted topics that have not expired.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) deleted: BTreeMap<TopicKey, Tombstone>,
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub(super) deleted: OrdMap<TopicKey, Tombstone>,
     /// The metadata offset of the latest deletion that has expired. No broker may add that or an earlier one again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) expired_deletion: Option<i64>,
     /// The packs and metadata snapshots that have not been deleted, by name.
-    pub(super) objects: BTreeMap<Arc<str>, Object>,
+    pub(super) objects: OrdMap<Arc<str>, Object>,
     /// The remote segments that the cluster or a restore point may need, by stem.
-    pub(super) segments: BTreeMap<Arc<str>, HeldSegment>,
+    pub(super) segments: OrdMap<Arc<str>, HeldSegment>,
     /// The oldest stamp of all brokers and logs, from each entry on that has changed it. Starts at the commit point.
     pub(super) confirmed: Vec<(u64, Stamp)>,
     /// The checkpoints that are still needed, oldest first.
@@ -76,7 +77,7 @@ pub struct UsedIds {
     /// The first producer id that has not been allocated.
     pub next_producer_id: i64,
     /// The last schema id that the restore has skipped in each context. The registry's topic has the later ones.
-    pub schema_ids: BTreeMap<String, i32>,
+    pub schema_ids: OrdMap<String, i32>,
 }
 
 /// The number and the time of an entry.

@@ -1,9 +1,8 @@
 //! The changes that an entry makes to a catalog. Their size follows what has changed, not the size of the backup.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::LeaderEpoch;
 use serde::{Deserialize, Serialize};
@@ -25,7 +24,7 @@ pub(super) enum Change {
     Dispute,
     Log(Box<LogChange>),
     /// A broker has seen the deletion of a topic, and knows the replicas of these partitions.
-    Deletion(TopicKey, StoredTopic, BTreeMap<i32, Sources>),
+    Deletion(TopicKey, StoredTopic, OrdMap<i32, Sources>),
     /// A replica of a deleted partition has taken its turn.
     DeletedLog(Box<LogChange>, Sources),
     /// A producer's last transaction in a deleted topic has ended.

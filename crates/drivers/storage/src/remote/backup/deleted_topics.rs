@@ -1,8 +1,8 @@
 //! The lifecycle of the deleted topics in a catalog (ADR 0037).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LogId, Timestamp, TopicId};
 use ottla_storage_api::log::DeletedTopic;
 use ottla_storage_api::remote::{Completeness, RestorableTopic};
@@ -43,7 +43,7 @@ impl Catalog {
     }
 
     /// Applies a broker's description of a deleted topic and of some of its partitions.
-    pub(super) fn describe_deleted(&mut self, key: TopicKey, topic: DeletedTopic, sources: BTreeMap<i32, Sources>) {
+    pub(super) fn describe_deleted(&mut self, key: TopicKey, topic: DeletedTopic, sources: OrdMap<i32, Sources>) {
         let epochs = sources.values().map(|sources| sources.leader_epoch);
         self.used_ids.leader_epoch = epochs.fold(self.used_ids.leader_epoch, i32::max);
 
@@ -75,8 +75,8 @@ impl Catalog {
             entry: self.point.number,
             commit_point: self.commit_point(),
             last_used_entry: self.point.number.saturating_sub(1),
-            partitions: BTreeMap::new(),
-            markers: BTreeMap::new(),
+            partitions: OrdMap::new(),
+            markers: OrdMap::new(),
         };
         self.deleted.entry(key).or_insert(new)
     }

@@ -1,7 +1,6 @@
 //! Compares what a broker knows about deleted topics with a catalog: what it has to add, and what it can forget.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::LogId;
 use ottla_protocol::records::TransactionResult;
 use ottla_storage_api::log::{DeletedLog, DeletedPartition, DeletedTopic};
@@ -15,11 +14,11 @@ use crate::files::kept::StoredTopic;
 impl Catalog {
     /// Returns the changes that add the round's deletions and transactions. They must follow the round's metadata.
     pub(super) fn report_deletions(&self, round: &BackupRound) -> Vec<Change> {
-        let mut topics = BTreeMap::new();
+        let mut topics = OrdMap::new();
         for DeletedLogBackup { deleted, .. } in &round.deleted {
             if let Some(partition) = self.unreported(deleted, round) {
                 let key = TopicKey(deleted.log.topic_id);
-                let (_, sources) = topics.entry(key).or_insert((&partition.topic, BTreeMap::new()));
+                let (_, sources) = topics.entry(key).or_insert((&partition.topic, OrdMap::new()));
                 sources.insert(deleted.log.partition.get(), pending_sources(partition));
             }
         }
@@ -101,6 +100,6 @@ fn pending_sources(partition: &DeletedPartition) -> Sources {
     Sources {
         leader_epoch: partition.leader_epoch.get(),
         replicas: partition.replicas.iter().map(|broker| (broker.get(), Upload::Pending)).collect(),
-        open_producers: BTreeMap::new(),
+        open_producers: OrdMap::new(),
     }
 }

@@ -1,9 +1,8 @@
 //! Uploads the last records of deleted partitions from the logs that this broker has kept (ADR 0037).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LeaderEpoch, LogId, PartitionId};
 use ottla_storage_api::log::{StorageError, StorageErrorKind};
 use ottla_storage_api::remote::{BackupRound, Lineage, LocalLog, LogBackup};
@@ -224,8 +223,8 @@ fn is_behind(log: &Log, copy: &LogManifest) -> bool {
 }
 
 /// Returns the id and the epoch of each producer that has an open transaction in `log`.
-fn open_producers(log: &Log) -> BTreeMap<i64, i16> {
-    let mut open = BTreeMap::new();
+fn open_producers(log: &Log) -> OrdMap<i64, i16> {
+    let mut open = OrdMap::new();
     log.derived().for_each_producer(|id, producer| {
         if producer.current_txn_first_offset.is_some() {
             open.insert(id.get(), producer.epoch.get());

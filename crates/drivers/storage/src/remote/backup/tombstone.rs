@@ -4,9 +4,9 @@
 //! committed records then take turns to complete each copy: the first [`Pending`](Upload::Pending) one whose broker is
 //! unfenced uploads whatever it has beyond the copy.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 use ottla_storage_api::log::DeletedTopic;
 use ottla_storage_api::remote::Completeness;
@@ -27,9 +27,9 @@ pub(super) struct Tombstone {
     pub(super) commit_point: Option<u64>,
     /// The tombstone expires when the floor passes this entry. Until then, all of its objects are retained.
     pub(super) last_used_entry: u64,
-    pub(super) partitions: BTreeMap<i32, FinalCopy>,
+    pub(super) partitions: OrdMap<i32, FinalCopy>,
     /// By producer id, the marker of its last transaction in the topic, if that has ended after the deletion.
-    pub(super) markers: BTreeMap<i64, Marker>,
+    pub(super) markers: OrdMap<i64, Marker>,
 }
 
 /// A transaction marker that no log has received.
@@ -57,7 +57,7 @@ pub(super) struct Sources {
     /// The brokers, in the order of their turns.
     pub(super) replicas: Vec<(i32, Upload)>,
     /// The id and the epoch of each producer that has an open transaction at the end of the completed copy.
-    pub(super) open_producers: BTreeMap<i64, i16>,
+    pub(super) open_producers: OrdMap<i64, i16>,
 }
 
 /// The state of one replica's upload.
@@ -183,7 +183,7 @@ mod tests {
             (vec![(1, Failed), (2, Done)], "complete"),
             (vec![], "incomplete"),
         ] {
-            let sources = Sources { leader_epoch: 0, replicas, open_producers: BTreeMap::new() };
+            let sources = Sources { leader_epoch: 0, replicas, open_producers: OrdMap::new() };
             let state = match sources.completeness(String::new, |broker| broker != FENCED) {
                 Completeness::Complete => "complete",
                 Completeness::NotKept(_) | Completeness::Incomplete(..) => "incomplete",

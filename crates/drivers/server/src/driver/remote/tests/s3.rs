@@ -3,11 +3,11 @@
 //! It follows Amazon's API reference, and has never been compared with the service. It checks no signatures, and has
 //! no DeleteObjects, like some compatible stores.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ottla_collections::OrdMap;
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
@@ -41,8 +41,8 @@ pub(super) struct State {
     /// The head of each request, with the names of the headers in lower case.
     pub(super) requests: Vec<String>,
     link_free_at: Option<Instant>,
-    objects: BTreeMap<String, Vec<u8>>,
-    parts: BTreeMap<String, BTreeMap<u32, Vec<u8>>>,
+    objects: OrdMap<String, Vec<u8>>,
+    parts: OrdMap<String, OrdMap<u32, Vec<u8>>>,
 }
 
 #[derive(Debug, Clone)]
