@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use ottla_collections::Order as _;
 use ottla_operations::profiles::{self, format_properties};
 
 use crate::error::{Error, Exit, Result};
@@ -39,7 +40,7 @@ impl Profiles {
         let entries = if_present(entries).map_err(|error| Error::file("read", &self.dir, &error))?;
         let name = |entry: &fs::DirEntry| Some(entry.file_name().to_str()?.strip_suffix(SUFFIX)?.to_owned());
         let mut names: Vec<String> = entries.iter().flatten().filter_map(name).filter(|it| is_name(it)).collect();
-        names.sort();
+        names.order();
         Ok(names)
     }
 

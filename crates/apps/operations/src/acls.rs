@@ -5,6 +5,7 @@ use ottla_client::access::acl::{
     Acl, AclFilter, HostPattern, PatternFilter, PatternType, Permission, ResourceType, WILDCARD,
 };
 use ottla_client::{Admin, Result};
+use ottla_collections::Order as _;
 
 use crate::shell::Command;
 
@@ -15,7 +16,7 @@ use crate::shell::Command;
 pub async fn list(admin: &Admin, principal: Option<&Principal>) -> Result<Vec<Acl>> {
     let filter = AclFilter { principal: principal.map(Principal::to_string), ..AclFilter::ALL };
     let mut acls = admin.describe_acls(&filter).await?;
-    acls.sort();
+    acls.order();
     // Apache Kafka may store the same ACL twice.
     acls.dedup();
     Ok(acls)

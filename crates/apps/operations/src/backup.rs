@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use futures_util::future::join_all;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, Error, ErrorCode, Result};
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_config::broker;
 pub use ottla_extension::remote::{BackupStatus, DeletedTopic, DeletedTopicState, Remnant};
 use ottla_extension::report::BackupStatusRequest;
@@ -40,7 +40,7 @@ fn combine(reports: &[BackupStatus]) -> Option<BackupStatus> {
         status.is_failing |= report.is_failing;
         status.obstacles.extend_from_slice(&report.obstacles);
     }
-    status.obstacles.sort();
+    status.obstacles.order();
     status.obstacles.dedup();
 
     let latest = reports.iter().max_by_key(|report| report.restore_point)?;
@@ -60,7 +60,7 @@ fn combine_deleted_topics(latest: &BackupStatus, reports: &[BackupStatus]) -> Ve
     }
 
     let mut topics = Vec::from_iter(by_id.into_values().cloned());
-    topics.sort_by_key(|topic| Reverse(topic.deleted_at_ms));
+    topics.order_by_key(|topic| Reverse(topic.deleted_at_ms));
     topics
 }
 

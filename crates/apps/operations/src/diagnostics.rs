@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use futures_util::future::{join, join_all};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 pub use ottla_extension::access::DeniedAction;
 pub use ottla_extension::rebalance::{PollTimeout, Rebalance};
 use ottla_extension::remote::TieredSize;
@@ -25,7 +25,7 @@ pub(crate) async fn tiered_sizes(admin: &Admin) -> OrdMap<TopicPartition, Tiered
 /// Fails without DESCRIBE on the cluster, or if no broker returns the metadata.
 pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
     let mut reports = read_all(admin, &DenialsRequest).await?;
-    reports.items.sort_by_key(|(_, it)| Reverse(it.last_seen_ms));
+    reports.items.order_by_key(|(_, it)| Reverse(it.last_seen_ms));
     let warnings = reports.warnings("denials", "not supported; see the authorizer's log");
     Ok(Listing { items: reports.items, warnings })
 }

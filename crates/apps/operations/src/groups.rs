@@ -3,6 +3,7 @@
 use futures_util::future::{join, try_join};
 use ottla_client::admin::{GroupDescription, GroupType, Results};
 use ottla_client::{Admin, ErrorCode, Result, Target, TopicPartition};
+use ottla_collections::Order as _;
 use ottla_health::own::OwnGroup;
 pub use ottla_lag::Offsets;
 use ottla_protocol::messages::OffsetDeleteRequest;
@@ -60,7 +61,7 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     });
 
     let mut items: Vec<_> = items.collect();
-    items.sort_by(|a, b| a.group.cmp(&b.group));
+    items.order_by(|a, b| a.group.cmp(&b.group));
 
     // Remove duplicates: a group's former coordinator may still list it.
     items.dedup_by(|a, b| a.group == b.group);

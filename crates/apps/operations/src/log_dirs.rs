@@ -5,6 +5,7 @@ use std::path::Path;
 
 use ottla_client::admin::{ConfigResource, LogDir};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use ottla_collections::Order as _;
 use ottla_config::broker;
 use serde::Serialize;
 
@@ -125,7 +126,7 @@ pub fn plan(
     // Each directory with its remaining space, and its number of replicas.
     let mut targets = Vec::from_iter(open.map(|it| (it, disk_of(it).capacity_bytes(), it.replica_bytes.len())));
     let mut replicas = Vec::from_iter(source.replica_bytes.iter().filter(|(name, _)| is_selected(name)));
-    replicas.sort_by_key(|(_, size_bytes)| Reverse(**size_bytes));
+    replicas.order_by_key(|(_, size_bytes)| Reverse(**size_bytes));
 
     let mut moves = Vec::new();
     for (name, &size_bytes) in replicas {
@@ -148,6 +149,6 @@ pub fn plan(
         moves.push(DirMove { topic: name.topic.to_string(), partition: name.partition.get(), to, size_bytes });
     }
 
-    moves.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+    moves.order_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     Ok(moves)
 }

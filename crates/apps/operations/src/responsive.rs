@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join;
 use ottla_client::admin::{Metadata, Probe};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::{self, Failure, Rejection};
@@ -98,7 +98,7 @@ pub fn missing_leaders(metadata: &Metadata, is_relevant: impl Fn(&TopicPartition
         Vec::from_iter(metadata.partitions().filter(|(name, it)| it.leader.is_none() && is_relevant(name)));
 
     // The list is abbreviated, so the many partitions of internal topics come last.
-    offline.sort_by_key(|(name, _)| name.topic.starts_with('_'));
+    offline.order_by_key(|(name, _)| name.topic.starts_with('_'));
 
     let brokers = name_brokers(&offline.iter().flat_map(|(_, it)| &it.replicas).copied().collect())?;
     let names = abbreviate(&Vec::from_iter(offline.iter().map(|(name, _)| name)));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use ottla_client::admin::{ProducerState, TransactionDescription, TransactionListing};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_lag::OPEN_TRANSACTION_STATES;
 pub use ottla_lag::TransactionStatus;
 use serde::{Serialize, Serializer};
@@ -176,7 +176,7 @@ async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listi
         match producers {
             Ok(mut producers) => {
                 producers.retain(|it| it.transaction_start.is_some());
-                producers.sort_by_key(|it| it.transaction_start);
+                producers.order_by_key(|it| it.transaction_start);
                 items.extend(producers.into_iter().map(|it| (partition.clone(), it)));
             }
             Err(error) => failures.entry(error.to_string()).or_default().push(partition),

@@ -2,6 +2,7 @@
 
 use ottla_client::admin::{ConfigResource, ControllerListener, Quorum, QuorumReplica};
 use ottla_client::{Admin, NodeId};
+use ottla_collections::Order as _;
 use ottla_config::balancer::{MAINTENANCE_BROKERS, REMOVED_LOG_DIRS};
 use ottla_protocol::ids::Uuid;
 
@@ -39,7 +40,7 @@ fn check_majority(quorum: &Quorum, node: i32, in_maintenance: &[i32]) -> Result<
 
     // They have been declared safe to stop.
     behind.extend(in_maintenance.iter().filter(|id| **id != node && find(&quorum.voters, **id).is_some()));
-    behind.sort_unstable();
+    behind.order();
     behind.dedup();
 
     if (remaining - behind.len()) * 2 <= remaining {

@@ -3,6 +3,7 @@
 use futures_util::future::BoxFuture;
 use ottla_access::acl::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType};
 use ottla_client_core::Target;
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::delete_acls_request::DeleteAclsFilter;
@@ -152,7 +153,7 @@ fn sorted(acls: impl Iterator<Item = Option<Acl>>) -> Result<Vec<Acl>> {
         code: ErrorCode::UnsupportedVersion,
         message: Some("an ACL has a resource type, pattern type or operation that this client does not know".into()),
     })?;
-    acls.sort_unstable();
+    acls.order();
     acls.dedup();
     Ok(acls)
 }

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use futures_util::future::BoxFuture;
 use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
+use ottla_collections::Order as _;
 use ottla_extension::tags::{HUNG_DISK_TAG, WAITING_VOTER_TAG, WANTS_WRITE_RATES_TAG, WRITE_RATE_TAG};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
@@ -198,7 +199,7 @@ impl Admin {
             let operation = self.operation("describing log directories");
             let topics = partitions.map(|partitions| {
                 let mut partitions = partitions.to_vec();
-                partitions.sort_unstable();
+                partitions.order();
                 let topic = |topic, partitions| DescribableLogDirTopic { topic, partitions, ..Default::default() };
                 nest(&partitions, |it| it.partition.get(), topic)
             });
@@ -242,7 +243,7 @@ impl Admin {
         Box::pin(async move {
             let operation = self.operation("moving replicas between log directories");
             let mut partitions = partitions.to_vec();
-            partitions.sort_unstable();
+            partitions.order();
 
             let topic = |name, partitions| AlterReplicaLogDirTopic { name, partitions, ..Default::default() };
             let topics = nest(&partitions, |it| it.partition.get(), topic);
@@ -273,7 +274,7 @@ fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
     });
 
     let mut replicas: Vec<_> = replicas.collect();
-    replicas.sort_by_key(|replica| replica.id);
+    replicas.order_by_key(|replica| replica.id);
     replicas
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use ottla_client_core::Target;
+use ottla_collections::Order as _;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
@@ -170,7 +171,7 @@ impl Admin {
                     operation.call_with(target, i16::MAX, build).await?.results.into_iter().filter_map(|result| {
                         let resource = find(&resources, (result.resource_type, result.resource_name))?;
                         let mut entries: Vec<_> = result.configs.into_iter().map(entry).collect();
-                        entries.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+                        entries.order_by(|a, b| a.name.cmp(&b.name));
 
                         Some((
                             resource,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use ottla_client_core::Target;
+use ottla_collections::Order as _;
 use ottla_extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId};
@@ -193,15 +194,15 @@ fn metadata(response: MetadataResponse) -> Result<Metadata> {
         brokers: brokers.collect(),
         topics: topics.map(topic).collect::<Result<_>>()?,
     };
-    metadata.brokers.sort_unstable_by_key(|broker| broker.id);
-    metadata.topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+    metadata.brokers.order_by_key(|broker| broker.id);
+    metadata.topics.order_by(|a, b| a.name.cmp(&b.name));
     Ok(metadata)
 }
 
 fn topic(topic: MetadataResponseTopic) -> Result<TopicDescription> {
     Error::check(topic.error_code, None)?;
     let mut partitions: Vec<_> = topic.partitions.into_iter().map(partition).collect();
-    partitions.sort_unstable_by_key(|partition| partition.id);
+    partitions.order_by_key(|partition| partition.id);
 
     Ok(TopicDescription {
         name: topic.name.ok_or_else(omitted)?.into(),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::BoxFuture;
 use ottla_access::scram::ScramMechanism;
 use ottla_client_core::Target;
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::alter_user_scram_credentials_request::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
@@ -46,7 +47,7 @@ impl Admin {
                 let response = operation.call(Target::Any, request.clone()).await?;
                 Error::check(response.error_code, response.error_message.as_deref())?;
                 let mut users = response.results.into_iter().map(scram_user).collect::<Result<Vec<_>>>()?;
-                users.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+                users.order_by(|a, b| a.name.cmp(&b.name));
                 Ok(users)
             };
             operation.retry(attempt).await
@@ -113,6 +114,6 @@ fn scram_user(result: DescribeUserScramCredentialsResult) -> Result<ScramUser> {
     let infos = result.credential_infos.iter();
     let known = infos.filter_map(|it| Some((ScramMechanism::from_code(it.mechanism)?, it.iterations.try_into().ok()?)));
     let mut credentials: Vec<_> = known.collect();
-    credentials.sort_unstable();
+    credentials.order();
     Ok(ScramUser { name: result.user, credentials })
 }

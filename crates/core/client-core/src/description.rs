@@ -6,6 +6,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::error_code::check;
@@ -208,11 +209,11 @@ impl GroupDescription {
             return Err(ErrorCode::GroupIdNotFound);
         }
 
-        self.members.sort_unstable_by(|a, b| a.id.cmp(&b.id));
+        self.members.order_by(|a, b| a.id.cmp(&b.id));
         for member in &mut self.members {
             // Strip the leading slash. Coordinators return a host as Java prints it: `/127.0.0.1`.
             member.host = member.host.trim_start_matches('/').into();
-            member.assignment.iter_mut().for_each(|partitions| partitions.sort_unstable());
+            member.assignment.iter_mut().for_each(|partitions| partitions.order());
         }
 
         Ok(self)

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use schemars::schema_for;
 
 use crate::chunks::Chunks;
-use crate::{OrdMap, OrdSet};
+use crate::{OrdMap, OrdSet, Order as _};
 
 /// Large, so that a chunk has only eight entries and short runs split and merge many of them.
 type Value = [u64; 64];
@@ -127,6 +127,14 @@ proptest! {
         }
         // The copy has other chunks, because its keys were inserted in ascending order.
         assert!(map == model.into_iter().collect());
+    }
+
+    #[test]
+    fn order_behaves_like_a_stable_sort(mut items in collection::vec((0..8u8, any::<u8>()), 0..100)) {
+        let mut expected = items.clone();
+        expected.sort_by_key(|(key, _)| *key);
+        items.order_by_key(|(key, _)| *key);
+        assert_eq!(items, expected);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_text::plural;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -102,7 +102,7 @@ pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
     problems.retain(|problem| problem.area != Area::Groups || seen.insert(identity(problem)));
 
     // The kinds are listed from causes to effects, so one pass in that order suffices, and there can be no cycle.
-    problems.sort_by_key(|problem| problem.kind);
+    problems.order_by_key(|problem| problem.kind);
 
     let mut roots = Vec::<Problem>::new();
     let mut root_by_component = OrdMap::new();
@@ -119,7 +119,7 @@ pub fn group_by_cause(mut problems: Vec<Problem>) -> Vec<Problem> {
         }
     }
 
-    roots.sort_by_key(|problem| Reverse((problem.is_cluster_failure(), problem.severity)));
+    roots.order_by_key(|problem| Reverse((problem.is_cluster_failure(), problem.severity)));
     roots
 }
 

@@ -1,7 +1,7 @@
 //! What applications cannot do because of the cluster's problems.
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::topic_name::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
 use crate::subject::name_partitions;
@@ -82,6 +82,6 @@ fn name_for_applications(partitions: &OrdSet<&TopicPartition>) -> Option<String>
     }
 
     // Only the first few topics are named, which should be the user's own.
-    named.sort_by_key(|partition| partition.topic.starts_with('_'));
+    named.order_by_key(|partition| partition.topic.starts_with('_'));
     Some(name_partitions(&named))
 }

@@ -1,7 +1,7 @@
 //! The facts about a cluster. A client collects them with requests, and a node reads what it knows from its own state.
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_config::replication::Replication;
 use ottla_extension::problem::NodeProblem;
 use ottla_extension::status::{BrokerCondition, BrokerStatus};
@@ -191,7 +191,7 @@ impl Partition {
     /// Returns the replicas that should be in sync, but are not, sorted by id.
     pub(crate) fn missing_replicas(&self) -> Vec<NodeId> {
         let mut missing = Vec::from_iter(self.established_replicas().filter(|node| !self.isr.contains(node)));
-        missing.sort();
+        missing.order();
         missing
     }
 }

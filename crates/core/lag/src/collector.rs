@@ -19,7 +19,7 @@ use alloc::vec::Vec;
 use core::mem::{replace, take};
 
 use ottla_client_core::Now;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::NodeId;
 
 use crate::budget::{self, Rank};
@@ -348,6 +348,6 @@ impl Collection {
             }
         }
 
-        measurement.groups.sort_unstable_by(|a, b| a.group.id.cmp(&b.group.id));
+        measurement.groups.order_by(|a, b| a.group.id.cmp(&b.group.id));
     }
 }

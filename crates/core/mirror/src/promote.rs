@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::Offset;
 use ottla_text::{abbreviate, plural};
 
@@ -315,7 +315,7 @@ fn differences(
 
 fn topics_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> Vec<Arc<str>> {
     let mut topics = Vec::from_iter(partitions.map(|partition| Arc::clone(&partition.topic)));
-    topics.sort();
+    topics.order();
     topics.dedup();
     topics
 }

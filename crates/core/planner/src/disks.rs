@@ -6,6 +6,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
+
 use crate::draft::{Draft, Urgency, disk_goal_percent};
 use crate::layout::Disk;
 use crate::outcome::Reason;
@@ -36,7 +38,7 @@ fn relieve_disk(draft: &mut Draft<'_>, source: usize, disk: &Disk) {
 
     let mut excess_bytes = disk.bytes_above(disk_goal_percent(draft.max_disk_percent)) - leaving_bytes;
     staying.retain(|it| draft.may_move_optionally(*it) && size(it) >= MIN_BYTES);
-    staying.sort_by_key(size);
+    staying.order_by_key(size);
 
     while excess_bytes > 0 && !staying.is_empty() {
         let index = staying.partition_point(|it| size(it) < excess_bytes).min(staying.len() - 1);

@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 
 use crate::layout::{self, Layout, Mobility, Placement};
 use crate::outcome::{Move, Obstacle, Reason};
@@ -136,7 +136,7 @@ impl<'a> Draft<'a> {
             }
         }
 
-        moves.sort_by_key(|it| it.reason);
+        moves.order_by_key(|it| it.reason);
         moves
     }
 
@@ -271,7 +271,7 @@ impl<'a> Draft<'a> {
     pub(crate) fn prefer(&mut self, partition: usize, leader: usize) {
         self.brokers[self.replicas[partition][0]].leaders -= 1;
         self.brokers[leader].leaders += 1;
-        self.replicas[partition].sort_by_key(|it| *it != leader);
+        self.replicas[partition].order_by_key(|it| *it != leader);
         self.reasons[partition].get_or_insert(Reason::FewLeaders(self.brokers[leader].id));
     }
 

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 use crate::draft::Draft;
 use crate::outcome::{Blocked, Reason};
@@ -19,7 +19,7 @@ pub(crate) fn evacuate(draft: &mut Draft<'_>, brokers: &OrdMap<i32, Reason>) -> 
     }
 
     // Place the largest first, while there is the most space.
-    replicas.sort_unstable_by_key(|&(partition, source, reason)| {
+    replicas.order_by_key(|&(partition, source, reason)| {
         (Reverse(draft.placement(partition).known_bytes()), partition, source, reason)
     });
 

@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
+
 use crate::draft::Draft;
 use crate::outcome::{Blocked, Obstacle};
 
@@ -42,6 +44,6 @@ fn add_replicas(draft: &mut Draft<'_>, partition: usize, count: usize) -> Result
 /// Lets the replicas take turns as the preferred leader. The first broker would otherwise lead every partition.
 fn rotate_leader(draft: &mut Draft<'_>, partition: usize) {
     let mut replicas = draft.replicas(partition).to_vec();
-    replicas.sort_unstable();
+    replicas.order();
     draft.prefer(partition, replicas[partition % replicas.len()]);
 }

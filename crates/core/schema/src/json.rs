@@ -6,7 +6,7 @@ pub(crate) mod payload;
 
 use std::fmt::{self, Write as _};
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 
 /// A JSON value. `Display` prints it without whitespace.
@@ -96,7 +96,7 @@ impl Json {
             Self::Array(elements) => Self::Array(elements.iter().map(Self::sorted).collect()),
             Self::Object(members) => {
                 let mut members: Vec<_> = members.iter().map(|(key, value)| (key.clone(), value.sorted())).collect();
-                members.sort_by(|a, b| a.0.cmp(&b.0));
+                members.order_by(|a, b| a.0.cmp(&b.0));
                 Self::Object(members)
             }
             Self::Null | Self::Bool(_) | Self::Number(_) | Self::String(_) => self.clone(),

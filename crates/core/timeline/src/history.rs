@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::event::{Category, Id, OMITTED, Query, Record, RecordKey};
 
 /// The estimated memory of a record, besides its JSON and its subject's name.
@@ -101,7 +101,7 @@ impl History {
             }
         }
 
-        entries.sort_by_key(|it| it.position);
+        entries.order_by_key(|it| it.position);
         lines.extend(entries.into_iter().map(|it| Arc::clone(&it.json)));
         lines
     }

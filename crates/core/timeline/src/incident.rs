@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::event::names::*;
 use ottla_extension::event::{Category, Id, Level, Record, Requester};
 use schemars::JsonSchema;
@@ -220,7 +220,7 @@ fn incident(index: &Index<'_>, causes: &[Option<Cause>], members: &[usize]) -> I
     }
 
     // The controller fences a broker last in the batch that also has the effects.
-    events.sort_by_key(|it| (it.time_ms, Category::of(&it.kind) != Category::Node));
+    events.order_by_key(|it| (it.time_ms, Category::of(&it.kind) != Category::Node));
 
     let rank = |at: &usize| {
         let record = &records[*at];

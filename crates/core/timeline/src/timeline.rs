@@ -1,6 +1,6 @@
 //! Combines the records of all brokers.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::event::{Category, DROPPED, Id, OMITTED, Query, Record};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -39,7 +39,7 @@ impl Timeline {
     pub fn build(mut records: Vec<Record>, query: &Query) -> Self {
         let since_ms = query.since_ms.unwrap_or(i64::MIN);
         let until_ms = query.until_ms.unwrap_or(i64::MAX);
-        records.sort_by_key(|it| it.key);
+        records.order_by_key(|it| it.key);
 
         let mut gaps = OrdMap::new();
         for record in &records {
@@ -55,7 +55,7 @@ impl Timeline {
         let mut incidents =
             fold(&Index::new(&records), |record| query.about.as_ref().is_none_or(|id| involves(record, id)));
         incidents.retain(|it| (it.is_ongoing || it.ended_at_ms >= since_ms) && it.started_at_ms <= until_ms);
-        incidents.sort_by_key(|it| it.started_at_ms);
+        incidents.order_by_key(|it| it.started_at_ms);
         incidents.reverse();
 
         let gaps = gaps.into_iter().map(|(category, before_ms)| Gap { category, before_ms }).collect();

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use ottla_collections::Order as _;
+
 use crate::report::{Client, ClientError, ConsumedTopic, IDENTITY_WINDOW_MS, ProducedTopic, SETTINGS_WINDOW_MS};
 
 /// Merges the clients of all brokers' reports, and returns them busiest first.
@@ -13,10 +15,10 @@ pub fn merge(mut clients: Vec<Client>) -> Vec<Client> {
         combine(&mut client.produces, |it| it.topic.clone(), |it| it.last_used_ms, add_writes);
         combine(&mut client.consumes, |it| it.topic.clone(), |it| it.last_used_ms, add_reads);
         combine(&mut client.errors, error_key, |it| it.last_seen_ms, add_error);
-        client.errors.sort_by_key(|it| Reverse(it.last_seen_ms));
+        client.errors.order_by_key(|it| Reverse(it.last_seen_ms));
     }
 
-    clients.sort_by(Client::busiest_first);
+    clients.order_by(Client::busiest_first);
     clients
 }
 

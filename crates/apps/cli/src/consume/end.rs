@@ -8,6 +8,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use ottla_client::{ConsumerRecord, Offset, TopicPartition};
+use ottla_collections::Order as _;
 
 use crate::outcome::abbreviate;
 use crate::units::{now_ms, plural};
@@ -179,7 +180,7 @@ impl Ends {
             return None;
         }
 
-        cut_short.sort_by_key(|(partition, _)| *partition);
+        cut_short.order_by_key(|(partition, _)| *partition);
         let offsets: u128 = cut_short.iter().map(|(_, it)| u128::from(it.unsearched_offsets)).sum();
         let names = abbreviate(&Vec::from_iter(cut_short.iter().map(|(partition, _)| partition)));
         Some(format!(

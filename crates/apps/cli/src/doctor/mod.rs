@@ -11,6 +11,7 @@ use clap::Args;
 use futures_util::future::join_all;
 use ottla_client::admin::Metadata;
 use ottla_client::{Address, AdminConfig, NodeId};
+use ottla_collections::Order as _;
 use ottla_health::{Kind, rules};
 use ottla_operations::problems;
 use ottla_protocol::messages::metadata_response::MetadataResponseBroker;
@@ -62,7 +63,7 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
     if let Some(first) = hops.iter().find_map(|hop| hop.result.as_ref().ok()) {
         progress.set_message("the advertised addresses");
         let mut brokers: Vec<_> = first.metadata.brokers.iter().collect();
-        brokers.sort_by_key(|broker| broker.node_id);
+        brokers.order_by_key(|broker| broker.node_id);
 
         let checks = brokers.into_iter().map(|broker| check_broker(cx, &probe, broker, first));
         let advertised = join_all(checks).await;

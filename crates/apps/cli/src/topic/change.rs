@@ -3,7 +3,7 @@
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, ErrorCode};
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_config::topic::hold::HOLD_GROUPS;
 use ottla_operations::changes::{PartitionAddition, TopicCreation, TopicDeletion};
 use ottla_operations::hold;
@@ -160,7 +160,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     if !visible.is_empty() {
         found.extend(topics::describe_each(&responsive, Some(&forwarder), visible.clone()).await);
     }
-    found.sort_by(|a, b| a.summary.name.cmp(&b.summary.name));
+    found.order_by(|a, b| a.summary.name.cmp(&b.summary.name));
 
     let rows = found.iter().map(|topic| {
         let offsets = topic.offsets.map(Cell::count);

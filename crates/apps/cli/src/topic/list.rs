@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use futures_util::future::join3;
 use ottla_client::admin::Metadata;
 use ottla_client::{Admin, TopicPartition};
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_operations::Listing;
 use ottla_operations::topic_usage::{LastWrite, LastWrites};
 use ottla_operations::topics::{self, Conditions, TopicSummary, is_reserved};
@@ -98,8 +98,8 @@ async fn report(args: &ListArgs, cx: &Context) -> Result<Report> {
     // The sort is stable, and the topics come sorted by name. Unknown values go last.
     match args.sort {
         Sort::Name => {}
-        Sort::Size => rows.sort_by_key(|row| Reverse(row.size_bytes)),
-        Sort::LastWrite => rows.sort_by_key(|row| (!row.is_last_write_known, row.last_write_ms)),
+        Sort::Size => rows.order_by_key(|row| Reverse(row.size_bytes)),
+        Sort::LastWrite => rows.order_by_key(|row| (!row.is_last_write_known, row.last_write_ms)),
     }
 
     let if_empty = match &args.pattern {

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use ottla_access::Principal;
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
+use ottla_collections::Order as _;
 use ottla_operations::access::{AdminFiles, check_new_user, check_user_deletion, logs_in_with_password_of};
 use ottla_operations::changes::{PasswordChange, UserDeletion};
 use ottla_operations::plan::Approved;
@@ -206,7 +207,7 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
 async fn load(cx: &Context) -> Result<Vec<ScramUser>> {
     let users = cx.admin().await?.describe_users(&[]).await;
     let mut users = users.map_err(|error| Error::from(error).context("cannot list the users"))?;
-    users.sort_by(|a, b| a.name.cmp(&b.name));
+    users.order_by(|a, b| a.name.cmp(&b.name));
     Ok(users)
 }
 

@@ -3,7 +3,7 @@
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_client::{NodeId, TopicPartition};
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_health::{Health, Kind, Outage, Subject, rules};
 use ottla_operations::Listing;
 use ottla_operations::backup::BackupStatus;
@@ -183,6 +183,6 @@ fn affected(metadata: &Metadata, outage: &Outage, lagging: &OrdSet<TopicPartitio
     }
 
     // Break ties by listing internal topics last, so that their many partitions do not crowd out the user's topics.
-    affected.sort_by_key(|it| (it.state, it.isr.len(), it.topic.starts_with('_')));
+    affected.order_by_key(|it| (it.state, it.isr.len(), it.topic.starts_with('_')));
     affected
 }

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
+use ottla_collections::Order as _;
 use ottla_operations::throughput::{Reading, ThroughputSample};
 use parking_lot::Mutex;
 use schemars::JsonSchema;
@@ -34,7 +35,7 @@ impl Throughput {
         let pair = reading.as_ref().ok().zip(previous);
         let rates = pair.into_iter().flat_map(|(now, before)| now.record_rates(before));
         self.topics = rates.map(|(name, records_per_second)| TopicRate { name, records_per_second }).collect();
-        self.topics.sort_by(|a, b| b.records_per_second.total_cmp(&a.records_per_second));
+        self.topics.order_by(|a, b| b.records_per_second.total_cmp(&a.records_per_second));
 
         let time_ms = ottla_operations::now_ms();
         self.samples.retain(|it| time_ms.abs_diff(it.time_ms) < HISTORY_MS);

@@ -2,6 +2,7 @@
 
 use ottla_access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin;
+use ottla_collections::Order as _;
 use ottla_operations::access::{
     AdminFiles, Caller, check_new_user, check_user_deletion, logs_in_with_password_of, password_from_line,
 };
@@ -31,7 +32,7 @@ struct ScramUser {
 
 async fn list(user: User, _: NoQuery) -> Result<List<ScramUser>> {
     let mut users = user.admin().describe_users(&[]).await.needs("DESCRIBE on the cluster")?;
-    users.sort_by(|a, b| a.name.cmp(&b.name));
+    users.order_by(|a, b| a.name.cmp(&b.name));
 
     let users = users.into_iter().map(|user| ScramUser {
         name: user.name,

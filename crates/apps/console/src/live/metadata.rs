@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_config::replication::MinInsyncReplicas;
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
 use ottla_engine::metadata::{
@@ -82,12 +82,12 @@ impl Metadata {
             tokio::task::yield_now().await;
         }
 
-        candidates.sort_by_key(|(priority, _)| Reverse(*priority));
+        candidates.order_by_key(|(priority, _)| Reverse(*priority));
         for (_, shown) in candidates {
             metadata.add(shown);
         }
 
-        metadata.topics.sort_by(|a, b| a.topic.name.cmp(&b.topic.name));
+        metadata.topics.order_by(|a, b| a.topic.name.cmp(&b.topic.name));
         metadata
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ottla_access::Owner;
+use ottla_collections::Order as _;
 use ottla_explorer::Session;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -78,7 +79,7 @@ pub(super) struct PooledSimulation<'a> {
 impl PooledSimulation<'_> {
     /// Executes a request and marks this simulation as the most recently used.
     pub(super) async fn request(&self, request: String) -> Result<String, Panicked> {
-        self.pool.open.lock().make_contiguous().sort_by_key(|(_, sim)| Arc::ptr_eq(sim, &self.eviction));
+        self.pool.open.lock().make_contiguous().order_by_key(|(_, sim)| Arc::ptr_eq(sim, &self.eviction));
         self.thread.request(request).await
     }
 

@@ -9,6 +9,8 @@
 //! | out | `member.joined` | joining |
 //! | any | `consumer.stopped` | dead |
 
+use ottla_collections::Order as _;
+
 use super::extend_tail;
 use crate::contract::Detail::*;
 use crate::contract::{
@@ -98,7 +100,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         RebalanceFinished { .. } => group.rebalance.iter_mut().for_each(|last| last.ended_us = Some(event.t_us)),
         ConsumerStarted { member, .. } if group.member(member).is_none() => {
             group.members.push(Member { id: member.clone(), ..Member::default() });
-            group.members.sort_by_key(|member| (member.id.len(), member.id.clone()));
+            group.members.order_by_key(|member| (member.id.len(), member.id.clone()));
         }
         ConsumerStopped { skipped, .. } => group.skipped += skipped,
         Polled { again, .. } => {

@@ -1,5 +1,7 @@
 //! Projects topics, partitions and their replicas.
 
+use ottla_collections::Order as _;
+
 use super::{LEADER_TAIL_MAX, TAIL_LEN, extend_tail, keep_last};
 use crate::contract::Detail::*;
 use crate::contract::{
@@ -156,7 +158,7 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
         Compacted { to, tail, .. } => {
             let before = std::mem::replace(&mut replica.tail, tail.clone());
             replica.removed.extend(before.into_iter().filter(|it| it.rec.is_some_and(|rec| event.recs.contains(&rec))));
-            replica.removed.sort_by_key(|cell| cell.offset);
+            replica.removed.order_by_key(|cell| cell.offset);
             keep_last(&mut replica.removed, TAIL_LEN);
             replica.segments.retain(|base| base >= to);
         }

@@ -1,5 +1,6 @@
 //! Plans reassignments, as `kafka-reassign-partitions --generate` does. The controller carries them out.
 
+use ottla_collections::Order as _;
 use ottla_engine::metadata::Partition;
 use ottla_protocol::ids::NodeId;
 
@@ -78,7 +79,7 @@ fn default_brokers(state: &State, rf: usize) -> Vec<i32> {
     let mut brokers = state.assignable_brokers();
     let available = brokers.iter().filter(|broker| is_available(state, **broker)).count();
 
-    brokers.sort_by_key(|broker| !is_available(state, *broker));
+    brokers.order_by_key(|broker| !is_available(state, *broker));
     brokers.truncate(available.max(rf));
     brokers
 }
@@ -92,7 +93,7 @@ fn moved_off_draining(state: &State, partition: &Partition, turn: usize) -> Opti
 
     let rotated = brokers.iter().cycle().skip(turn).take(brokers.len());
     let mut spare: Vec<&i32> = rotated.filter(|broker| !target.contains(broker)).collect();
-    spare.sort_by_key(|broker| !is_available(state, **broker));
+    spare.order_by_key(|broker| !is_available(state, **broker));
 
     let mut spare = spare.into_iter();
     let moved = target.iter().filter_map(|broker| if brokers.contains(broker) { Some(broker) } else { spare.next() });

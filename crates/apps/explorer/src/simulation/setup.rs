@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use ottla_client_core::{Admin, ClientConfig};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_engine::config::check_properties;
 use ottla_sim::random::Random;
 use ottla_sim::simulation::ManualSimulation;
@@ -45,7 +45,7 @@ impl Simulation {
         simulation.scenario = ScenarioRunner::new(spec, started_at)?;
         simulation.pending.extend(spec.script.iter().map(|it| (Author::Scenario, it.clone())));
         simulation.pending.extend(commands.iter().map(|it| (Author::You, it.clone())));
-        simulation.pending.make_contiguous().sort_by_key(|(_, command)| command.at_us);
+        simulation.pending.make_contiguous().order_by_key(|(_, command)| command.at_us);
 
         for process in simulation.processes.ids().collect::<Vec<_>>() {
             simulation.run(process);

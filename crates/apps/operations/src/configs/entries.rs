@@ -2,6 +2,7 @@
 
 use ottla_client::Admin;
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
+use ottla_collections::Order as _;
 use ottla_config::broker;
 
 use crate::failure::{Failure, Rejection};
@@ -42,7 +43,7 @@ pub async fn read_entries(
         entries.extend(missing.into_iter().filter(|key| THROTTLES.contains(&key.as_str())).map(unset_throttle));
     }
 
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
+    entries.order_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
 }
 

@@ -6,7 +6,7 @@ use ottla_client::access::quota::{EntityName, QuotaEntity, QuotaKey};
 use ottla_client::access::scram::{ITERATIONS, ScramMechanism};
 use ottla_client::admin::ScramUser;
 use ottla_client::{Admin, ConnectionFailure};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 
 use super::error::{Cause, Error, Result};
 use super::file::{ClusterFile, DEFAULT_ENTITY, Grant, Quota, User};
@@ -265,8 +265,8 @@ impl Plan<'_> {
         // ACLs of others can end its access by default. Nor may an ACL allow what a missing denial forbids.
         let is_on_cluster = |acl: &Acl| acl.resource_type == ResourceType::Cluster;
         let is_denial = |acl: &Acl| acl.permission == Permission::Deny;
-        missing.sort_by_key(|acl| (!self.is_caller(&acl.principal), !is_on_cluster(acl), !is_denial(acl)));
-        extra.sort_by_key(|acl| (is_on_cluster(acl), is_denial(acl)));
+        missing.order_by_key(|acl| (!self.is_caller(&acl.principal), !is_on_cluster(acl), !is_denial(acl)));
+        extra.order_by_key(|acl| (is_on_cluster(acl), is_denial(acl)));
 
         for acl in &missing {
             self.show("acl", &acl.principal, Some(&describe_resource(acl)), [None, Some(describe_access(acl))]);

@@ -3,6 +3,7 @@
 use ottla_client::access::quota::EntityName;
 use ottla_client::admin::{ConfigEntry, ConfigResource, TopicDescription};
 use ottla_client::{Admin, ErrorCode, Target};
+use ottla_collections::Order as _;
 use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_config::{Owner, broker};
@@ -152,7 +153,7 @@ async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Section<Top
     let brokers = assignments.metadata.brokers.len();
     let mut existing = assignments.metadata.topics;
     existing.retain(|topic| !topic.is_internal && &*topic.name != REGISTRY_TOPIC);
-    existing.sort_by(|a, b| a.name.cmp(&b.name));
+    existing.order_by(|a, b| a.name.cmp(&b.name));
 
     let skipped = Vec::from_iter(existing.extract_if(.., |topic| belongs_to_platform(topic)).map(|topic| topic.name));
     if !skipped.is_empty() {

@@ -3,6 +3,7 @@
 use ottla_client::access::Principal;
 use ottla_client::access::acl::{Acl, CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::access::quota::{Limit, QuotaKey, Quotas};
+use ottla_collections::Order as _;
 
 use super::error::{Cause, Error, Result};
 use super::plan::{Action, Plan, Step};
@@ -81,7 +82,7 @@ impl Plan<'_> {
     /// Moves a change of the caller's password to the end, because the command cannot open connections after it.
     pub(super) fn change_own_password_last(&mut self) {
         let mut steps = std::mem::take(&mut self.steps);
-        steps.sort_by_key(|step| self.sets_own_password(step));
+        steps.order_by_key(|step| self.sets_own_password(step));
         self.steps = steps;
     }
 

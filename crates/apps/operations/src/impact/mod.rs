@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, TopicPartition};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_config::{Cost, cost};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -362,7 +362,7 @@ impl Impact {
             }
         }
 
-        self.groups.sort_by_key(|group| (group.member_count == 0, Reverse(group.unread_records)));
+        self.groups.order_by_key(|group| (group.member_count == 0, Reverse(group.unread_records)));
     }
 }
 

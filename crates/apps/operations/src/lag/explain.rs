@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_lag::{Advance, GroupLag, Holder, PartitionLag, Trend, Verdict};
 use serde::{Serialize, Serializer};
 
@@ -63,7 +63,7 @@ impl From<Advance> for Rates {
 #[must_use]
 pub fn explain(lag: &GroupLag) -> Explanation {
     let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Verdict::CaughtUp).collect();
-    behind.sort_by_key(|it| Reverse(it.severity()));
+    behind.order_by_key(|it| Reverse(it.severity()));
 
     let mut by_verdict = OrdMap::<_, Vec<_>>::new();
     for partition in behind {
@@ -72,7 +72,7 @@ pub fn explain(lag: &GroupLag) -> Explanation {
 
     let mut groups: Vec<_> = by_verdict.into_values().collect();
     let verdict = lag.conclusive_verdict();
-    groups.sort_by_key(|it| Reverse((it[0].conclusive_verdict() == verdict, it[0].severity())));
+    groups.order_by_key(|it| Reverse((it[0].conclusive_verdict() == verdict, it[0].severity())));
 
     let findings = groups.iter().map(|partitions| finding(partitions)).collect();
     Explanation { group: lag.group.id.to_string(), verdict, findings }

@@ -1,7 +1,7 @@
 //! The steps of a migration, as in `docs/operate/migrate.md`.
 
 use ottla_client::NodeId;
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use serde::Serialize;
 
 use super::snapshot::{Snapshot, is_ottla};
@@ -69,7 +69,7 @@ impl Plan {
         };
 
         let mut nodes = Vec::from_iter(ids.into_iter().filter_map(node));
-        nodes.sort_by_key(|it| (it.is_active_controller, it.role, it.id));
+        nodes.order_by_key(|it| (it.is_active_controller, it.role, it.id));
 
         let has_dynamic_voters = snapshot.features.get("kraft.version").is_some_and(|level| *level > 0);
         let steps = nodes.iter().map(|node| node.step(has_dynamic_voters)).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::join;
 use ottla_client::admin::{LogDir, Metadata, PartitionDescription, Reassignment};
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_extension::balancer::BalancerStatus;
 use ottla_extension::status::{BrokerCondition, BrokerStatus};
 use ottla_planner::{
@@ -84,7 +84,7 @@ impl Layout {
         }
 
         let mut names = selected.map_or_else(|| metadata.partitions().map(|(name, _)| name).collect(), <[_]>::to_vec);
-        names.sort_unstable();
+        names.order();
         names.dedup();
         for name in names {
             if let Some(partition) = metadata.partition(&name) {
@@ -239,7 +239,7 @@ impl Layout {
             }
         }
 
-        moves.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+        moves.order_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
         Plan { moves, brokers: loads.into_iter().map(|(broker, load)| BrokerLoad { broker, ..load }).collect() }
     }
 }

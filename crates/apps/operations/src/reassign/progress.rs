@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join;
 use ottla_client::admin::{LogDir, Metadata, Reassignment, Results};
 use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use ottla_collections::Order as _;
 use ottla_extension::balancer::BalancerStatus;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -98,7 +99,7 @@ impl Progress {
             }
         }
 
-        progress.waiting_for_brokers.sort_unstable();
+        progress.waiting_for_brokers.order();
         progress.waiting_for_brokers.dedup();
         progress
     }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use ottla_client::IsolationLevel;
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::records::{BatchError, Records, batches};
 
@@ -41,7 +41,7 @@ impl Chunk {
 
         // A producer's batches are aborted from the first offset of a listed transaction to its next marker (KIP-98).
         let mut upcoming: Vec<_> = data.aborted_transactions.iter().flatten().collect();
-        upcoming.sort_by_key(|it| Reverse(it.first_offset));
+        upcoming.order_by_key(|it| Reverse(it.first_offset));
 
         let mut aborting = OrdSet::new();
         for batch in batches(bytes) {

@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hyper::Method;
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_schema::wire::SchemaKey;
 use serde::Deserialize as _;
 use serde::de::IgnoredAny;
@@ -108,7 +108,7 @@ impl ImportPlan {
     /// Returns the missing versions by id, but each after those that it references.
     fn in_order(&self) -> Vec<&Name> {
         let mut names = Vec::from_iter(self.missing.keys());
-        names.sort_by_key(|name| (self.missing[*name].entry.id, name.1));
+        names.order_by_key(|name| (self.missing[*name].entry.id, name.1));
 
         let mut ordered = Vec::new();
         let mut seen = OrdSet::new();
@@ -301,7 +301,7 @@ impl Import {
 
         // A version can only be deleted after those that reference it, which are newer.
         let mut deletions = Vec::from_iter(&plan.deletions);
-        deletions.sort_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
+        deletions.order_by_key(|name| std::cmp::Reverse(plan.missing.get(*name).and_then(|version| version.entry.id)));
         for (subject, number) in deletions {
             importing.move_to(destination, subject).await?;
             destination.delete::<IgnoredAny>(&format!("/subjects/{}/versions/{number}", escape(subject))).await?;

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_schema::wire::{Framed, SchemaKey};
 
 use super::Field;
@@ -47,7 +47,7 @@ impl UsedSchemas {
     pub(super) fn by_field(&self) -> impl Iterator<Item = (&Arc<str>, Field, Vec<SchemaKey>)> {
         self.counts.iter().map(|((topic, field), counts)| {
             let mut keys = Vec::from_iter(counts.keys().copied());
-            keys.sort_by_key(|key| (Reverse(counts[key]), *key));
+            keys.order_by_key(|key| (Reverse(counts[key]), *key));
             (topic, *field, keys)
         })
     }

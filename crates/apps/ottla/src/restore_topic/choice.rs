@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{anyhow, bail};
 use ottla_cli::format_time;
 use ottla_client::Admin;
+use ottla_collections::Order as _;
 use ottla_operations::backup::{DeletedTopicState, backup_status};
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::TopicId;
@@ -178,7 +179,7 @@ impl Search<'_> {
                 }
             }
         }
-        candidates.sort_by_key(|candidate| candidate.state);
+        candidates.order_by_key(|candidate| candidate.state);
         Ok(candidates)
     }
 

@@ -5,7 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 
 use crate::topic::TopicPartition;
 
@@ -108,7 +108,7 @@ impl Plan<'_> {
     fn next_move(&self) -> Option<(TopicPartition, usize, usize)> {
         let load = |member: usize| self.assignments[member].len();
         let mut donors: Vec<_> = (0..self.members.len()).rev().collect();
-        donors.sort_by_key(|member| Reverse(load(*member)));
+        donors.order_by_key(|member| Reverse(load(*member)));
 
         donors.into_iter().find_map(|from| {
             self.assignments[from].iter().rev().find_map(|partition| {

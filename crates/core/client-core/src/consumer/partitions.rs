@@ -4,6 +4,8 @@ use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use ottla_collections::Order as _;
+
 use super::partition::Partition;
 use super::record::{ConsumerRecord, CorruptBatch};
 use crate::topic::TopicPartition;
@@ -71,7 +73,7 @@ impl Partitions {
     pub(super) fn add(&mut self, partitions: impl IntoIterator<Item = (TopicPartition, Partition)>) {
         self.entries.extend(partitions);
         // The sort is stable, so an existing entry precedes its new duplicate, and `dedup_by` keeps the existing entry.
-        self.entries.sort_by(|(a, _), (b, _)| a.cmp(b));
+        self.entries.order_by(|(a, _), (b, _)| a.cmp(b));
         self.entries.dedup_by(|(a, _), (b, _)| a == b);
         self.find_ready();
     }

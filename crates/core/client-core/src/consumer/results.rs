@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use bytes::Bytes;
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::fetch::IsolationLevel;
@@ -84,7 +85,7 @@ impl<'a> PartitionResults<'a> {
             _ => {}
         }
 
-        results.listed.sort_by_key(|(key, _)| *key);
+        results.listed.order_by_key(|(key, _)| *key);
         results
     }
 

@@ -16,7 +16,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
@@ -203,7 +203,7 @@ impl ShareConsumer {
     #[must_use]
     pub fn assignment(&self) -> Vec<TopicPartition> {
         let mut partitions = self.assignment.clone();
-        partitions.sort_unstable();
+        partitions.order();
         partitions
     }
 

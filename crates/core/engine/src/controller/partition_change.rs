@@ -24,6 +24,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_config::replication::MinInsyncReplicas;
 use ottla_extension::loss::LossCause;
 use ottla_extension::status::{BrokerStatus, LeaderRank};
@@ -228,7 +229,7 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
     }
 
     eligible.retain(|node| next.replicas.contains(node) && !next.isr.contains(node) && Some(*node) != rules.unclean);
-    eligible.sort_unstable();
+    eligible.order();
     eligible.dedup();
     eligible
 }

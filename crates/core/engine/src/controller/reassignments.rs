@@ -10,6 +10,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_config::replication::MinInsyncReplicas;
 use ottla_extension::tags::{BALANCER_STATUS_TAG, WANTS_BALANCER_STATUS_TAG};
 use ottla_protocol::ErrorCode;
@@ -232,7 +233,7 @@ pub(super) fn cancelled(partition: &Partition) -> Result<Partition, ApiError> {
 
 fn sorted(nodes: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
     let mut nodes: Vec<NodeId> = nodes.collect();
-    nodes.sort_unstable();
+    nodes.order();
     nodes
 }
 

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_config::balancer::MOVING_PARTITIONS;
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_config::topic::hold::HOLD_ACTIVE_MS;
@@ -248,7 +248,7 @@ pub(crate) fn list(view: View<'_>, request: &ListConfigResourcesRequest) -> List
         return ListConfigResourcesResponse { error_code, ..Default::default() };
     };
 
-    kinds.sort_unstable();
+    kinds.order();
     kinds.dedup();
 
     let listed = kinds.into_iter().flat_map(|kind| {

@@ -3,6 +3,7 @@
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_extension::tags::HIDDEN_TOPICS_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::PartitionId;
@@ -116,7 +117,7 @@ fn describe_requested_topics(
     if by_id(topics, view.request.version) {
         let ids = topics.iter().filter(|topic| !topic.topic_id.is_zero()).map(|topic| topic.topic_id);
         let mut ids: Vec<_> = ids.collect();
-        ids.sort_unstable();
+        ids.order();
         ids.dedup();
 
         return ids
@@ -135,7 +136,7 @@ fn describe_requested_topics(
     }
 
     let mut names: Vec<&str> = topics.iter().filter_map(|topic| topic.name.as_deref()).collect();
-    names.sort_unstable();
+    names.order();
     names.dedup();
 
     // KafkaJS keeps asking for every topic that it has used, and drops a response in which one has an error. A deleted

@@ -5,6 +5,7 @@
 
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::Timestamp;
 
 use super::time::{Mono, Now};
@@ -47,7 +48,7 @@ impl ClusterClock {
 
     /// Combines the clocks of the other nodes.
     pub(crate) fn among(mut others: Vec<Origin>) -> Self {
-        others.sort_unstable();
+        others.order();
 
         let (earlier, later) = others.split_at(others.len() / 2);
         let Some(&latest) = later.first() else { return Self::Own };

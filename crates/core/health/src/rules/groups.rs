@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::activity::STALL_THRESHOLD_MS;
 use ottla_extension::problem::{NodeProblem, StuckProblem};
 use ottla_lag::{Group, GroupLag, PartitionLag, TransactionStatus, Verdict};
@@ -69,7 +69,7 @@ pub fn of_group(lag: &GroupLag) -> Vec<Problem> {
         });
     }
 
-    problems.sort_by_key(|problem| Reverse(problem.severity));
+    problems.order_by_key(|problem| Reverse(problem.severity));
     problems
 }
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::problem::{HoldProblem, HoldingDir, NodeProblem};
 use ottla_planner::Disk;
 use ottla_protocol::ids::NodeId;
@@ -22,7 +22,7 @@ pub(super) fn check(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
     }
 
     by_topic.into_values().filter_map(|mut reports| {
-        reports.sort_by_key(|(hold, stage)| (room_bytes(*stage), Reverse(hold.held_bytes)));
+        reports.order_by_key(|(hold, stage)| (room_bytes(*stage), Reverse(hold.held_bytes)));
         let &(worst, stage) = reports.first()?;
 
         let group = reports.iter().find_map(|(hold, _)| hold.group.clone());

@@ -1,5 +1,6 @@
 //! The rules for brokers, their log directories, the quorum and pending operations.
 
+use ottla_collections::Order as _;
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_extension::problem::{NodeProblem, Stall, StallKind};
 use ottla_extension::status::BrokerCondition;
@@ -88,7 +89,7 @@ fn check_log_dir(snapshot: &Snapshot, node: NodeId, log_dir: &LogDir) -> Option<
 fn check_controller(snapshot: &Snapshot) -> Option<Problem> {
     // The controller may have fenced some of the missing voters before it lost its majority.
     let mut silent = [Liveness::Unresponsive, Liveness::Down].map(|liveness| snapshot.brokers_with(liveness)).concat();
-    silent.sort();
+    silent.order();
 
     if snapshot.quorum == Quorum::Leaderless {
         return Some(Problem::new(NoController { isolated: Vec::new(), silent, recovery: quorum_recovery(snapshot) }));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_config::replication::SAFE_REPLICAS;
 use ottla_extension::status::LeaderRank;
 use ottla_protocol::ids::NodeId;
@@ -38,7 +38,7 @@ impl Condition {
 pub(super) fn check(snapshot: &Snapshot, problems: &mut Vec<Problem>) {
     // A sentence names only the first few topics, which should be the user's own.
     let mut partitions = Vec::from_iter(&snapshot.partitions);
-    partitions.sort_by_key(|partition| (partition.name.topic.starts_with('_'), &partition.name));
+    partitions.order_by_key(|partition| (partition.name.topic.starts_with('_'), &partition.name));
 
     let outage = Outage::of(snapshot);
     for (condition, partitions) in group_by_condition(snapshot, &outage, &partitions) {
@@ -138,7 +138,7 @@ fn failure(
         Availability::Blocked => {
             let mut missing =
                 Vec::from_iter(partition.isr.iter().copied().filter(|node| outage.is_unresponsive(*node)));
-            missing.sort();
+            missing.order();
             Some(Condition::Blocked { missing })
         }
         // Even a stale ISR is the one that the leader enforces.
@@ -156,7 +156,7 @@ fn awaited_replicas(snapshot: &Snapshot, partition: &Partition) -> Vec<NodeId> {
         awaited.retain(|node| !snapshot.is_up(*node));
     }
 
-    awaited.sort();
+    awaited.order();
     awaited
 }
 

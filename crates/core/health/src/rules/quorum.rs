@@ -1,5 +1,6 @@
 //! The rule for a quorum that has no leader.
 
+use ottla_collections::Order as _;
 use ottla_extension::problem::NodeProblem;
 use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::NodeId;
@@ -18,7 +19,7 @@ pub(super) fn quorum_recovery(snapshot: &Snapshot) -> Option<QuorumRecovery> {
     }
 
     // The last of several equal logs wins, so all observers name the lowest id.
-    members.sort_by_key(|(node, _)| std::cmp::Reverse(*node));
+    members.order_by_key(|(node, _)| std::cmp::Reverse(*node));
     let (_, latest) = members.iter().max_by_key(|(_, status)| status.log_end())?;
     let voting =
         Vec::from_iter(members.iter().filter(|(node, status)| status.can_vote && latest.voters.contains(node)));
@@ -34,6 +35,6 @@ pub(super) fn quorum_recovery(snapshot: &Snapshot) -> Option<QuorumRecovery> {
     };
     let is_lost = |voter: &NodeId| !voting.iter().any(|(node, _)| node == voter);
     let mut lost = Vec::from_iter(latest.voters.iter().copied().filter(is_lost));
-    lost.sort_unstable();
+    lost.order();
     Some(QuorumRecovery::FromNode { node: *node, log_dir: status.log_dir.to_string(), lost })
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::mirror::MirrorStatus;
 use ottla_extension::problem::{
     BackupProblem, DamageProblem, NodeProblem, Outlook, ReplicaProblem, ShareProblem, Stall, StallKind,
@@ -61,7 +61,7 @@ fn of_losses(snapshot: &Snapshot) -> impl Iterator<Item = Problem> {
     }
 
     by_topic.into_iter().map(move |((topic, cause), mut losses)| {
-        losses.sort_by_key(|(partition, loss)| (partition.clone(), loss.leader_epoch));
+        losses.order_by_key(|(partition, loss)| (partition.clone(), loss.leader_epoch));
         Problem::new(LostRecords { topic, cause, losses, latest })
     })
 }
@@ -218,7 +218,7 @@ impl<'a> Reports<'a> {
         let may_lead = |node: &NodeId| *node != replica.node && partition.isr.contains(node);
 
         let mut reordered = partition.replicas.clone();
-        reordered.sort_by_key(|node| (*node == replica.node, !may_lead(node)));
+        reordered.order_by_key(|node| (*node == replica.node, !may_lead(node)));
         if reordered.first().is_some_and(may_lead) { Some(reordered) } else { None }
     }
 }

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use ottla_collections::Order as _;
 use ottla_extension::activity::STALL_THRESHOLD_MS;
 use ottla_extension::forecast::{Forecast, SizeLimit, TimeLimit, WaitsFor};
 use ottla_lag::{Advance, Group, GroupLag, PartitionLag, Trend, Verdict};
@@ -177,7 +178,7 @@ fn gets_there_first(threat: &Threat<'_>, unobserved: Unobserved) -> bool {
 }
 
 fn expiring_records(group: &Group, is_committing: bool, mut threats: Vec<Threat<'_>>) -> Option<Problem> {
-    threats.sort_by_key(|threat| urgency(threat.severity, threat.deadline));
+    threats.order_by_key(|threat| urgency(threat.severity, threat.deadline));
     let first = threats.first()?;
     let is_running = is_committing || !group.members.is_empty();
 

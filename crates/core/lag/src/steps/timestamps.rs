@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::fetch::IsolationLevel;
 use ottla_protocol::ids::Timestamp;
 
@@ -47,7 +47,7 @@ impl Timestamps {
             .filter_map(|lag| Some((Reverse(lag.records), lag.next_record()?, lag.leader.node?)))
             .filter(|(_, position, _)| !self.known.contains_key(position))
             .collect();
-        missing.sort_unstable();
+        missing.order();
         missing.dedup_by(|a, b| a.1 == b.1);
 
         let scans = missing.into_iter().map(|(_, it, leader)| (leader, it.clone(), Scan::new(it.offset)));

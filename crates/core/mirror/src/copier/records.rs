@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join;
 use ottla_client_core::TopicPartition;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_extension::hidden::Chunk;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
@@ -75,7 +75,7 @@ impl Copier<'_> {
     /// Returns the chunks to append in this round. The partitions take turns, so one that keeps failing blocks no other.
     fn next_chunks(&self) -> OrdMap<TopicPartition, Chunk> {
         let mut waiting = Vec::from_iter(self.cursors.iter().filter(|(partition, _)| self.is_same_copy(partition)));
-        waiting.sort_by_key(|(_, cursor)| cursor.sent_in);
+        waiting.order_by_key(|(_, cursor)| cursor.sent_in);
 
         let fronts = waiting.into_iter().filter_map(|(partition, cursor)| Some((partition, cursor.queue.front()?)));
         fit_into_requests(fronts, &self.copies)
@@ -96,7 +96,7 @@ impl Copier<'_> {
         };
 
         let mut ready = Vec::from_iter(self.cursors.iter().filter(is_ready));
-        ready.sort_by_key(|(_, cursor)| cursor.served_in);
+        ready.order_by_key(|(_, cursor)| cursor.served_in);
         ready
             .into_iter()
             .map(|(partition, cursor)| (partition.clone(), cursor.skip_to.unwrap_or(cursor.next)))

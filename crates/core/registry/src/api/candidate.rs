@@ -1,5 +1,6 @@
 //! A submitted schema, prepared for comparison with the versions of a subject.
 
+use ottla_collections::Order as _;
 use ottla_schema::limits::{MAX_REFERENCES, excerpt};
 use ottla_schema::wire::SchemaKey;
 use ottla_schema::{Format, Schema, Strictness};
@@ -225,7 +226,7 @@ fn annotations_match(wanted: &Content, version: &Version) -> bool {
 
 fn sorted(references: &[SchemaReference]) -> Vec<SchemaReference> {
     let mut references = references.to_vec();
-    references.sort_unstable();
+    references.order();
     references.dedup();
     references
 }

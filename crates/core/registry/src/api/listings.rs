@@ -2,7 +2,7 @@
 
 use std::ops::Bound;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 use super::Call;
 use super::entry::Entry;
@@ -30,7 +30,7 @@ pub(super) fn subjects(state: &State, query: &Query, guard: Guard<'_>) -> Respon
         .map(|version| version.subject.to_string())
         .collect();
 
-    names.sort_unstable();
+    names.order();
     Response::json(&query.page(names))
 }
 

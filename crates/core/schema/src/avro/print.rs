@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use ottla_collections::Order as _;
+
 use super::name::Name;
 use super::tree::{Attributes, Field, Kind, Named, Primitive, Tree, TypeId};
 use crate::TooComplex;
@@ -108,7 +110,7 @@ impl Printer<'_> {
     fn attributes(&self, attributes: &Attributes) -> Members {
         let mut members: Members = attributes.iter().map(|(key, value)| member(key, self.value(value))).collect();
         if self.style == Style::Normalized {
-            members.sort();
+            members.order();
         }
         members
     }
@@ -119,7 +121,7 @@ impl Printer<'_> {
 
     fn aliases(&self, mut aliases: Vec<String>) -> Option<(String, Json)> {
         if self.style == Style::Normalized {
-            aliases.sort();
+            aliases.order();
         }
         (!aliases.is_empty()).then(|| member("aliases", Json::Array(aliases.into_iter().map(Json::String).collect())))
     }

@@ -3,6 +3,8 @@
 //! A path names the kind of each schema on the way, as in `object.items.array.oneof.1.object.card`. References are not
 //! followed: their targets have paths such as `object.definitions.Card.object.number`.
 
+use ottla_collections::Order as _;
+
 use crate::SchemaError;
 use crate::json::Json;
 use crate::tags::{EntityType, Tagger};
@@ -133,6 +135,6 @@ impl Rank {
 
 fn counted<T: Ord>(items: impl Iterator<Item = T>) -> (usize, Vec<T>) {
     let mut items: Vec<_> = items.collect();
-    items.sort_unstable();
+    items.order();
     (items.len(), items)
 }

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use prost::{DecodeError, Message as _};
 use prost_reflect::{DescriptorPool, DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _, Value};
 use prost_types::uninterpreted_option::NamePart;
@@ -105,7 +105,7 @@ fn retain_imports(file: &mut FileDescriptorProto, mut available: OrdSet<&str>) {
 
 /// Restores the order that `proto3` requires, since normalization puts negative values first.
 fn put_zero_first(declaration: &mut EnumDescriptorProto) {
-    declaration.value.sort_by_key(|value| value.number() != 0);
+    declaration.value.order_by_key(|value| value.number() != 0);
 }
 
 fn for_each_message(messages: &mut [DescriptorProto], visit: &mut impl FnMut(&mut DescriptorProto)) {

@@ -3,7 +3,7 @@
 //! This is as lenient as Confluent's registry: options need no declaration, field numbers may repeat, and the types of
 //! indirect imports are visible. If two files declare a name, the first file's declaration applies.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
@@ -196,7 +196,7 @@ impl Linker {
         }
 
         let mut fields: Vec<_> = message.field.iter().map(|field| self.model_field(field, is_proto3)).collect();
-        fields.sort_by_key(|field| field.number);
+        fields.order_by_key(|field| field.number);
         fields.dedup_by_key(|field| field.number);
         self.model.messages[id].required_count = fields.iter().filter(|field| field.is_required()).count();
         self.model.messages[id].fields = fields;

@@ -30,7 +30,7 @@ mod template;
 mod tests;
 mod validate;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use prost_types::FileDescriptorProto;
 
 use self::model::{Message, Model};
@@ -183,7 +183,7 @@ impl ProtobufSchema {
     pub(crate) fn message_names(&self) -> Vec<&str> {
         let own = self.model.messages.iter().filter(|it| !it.is_imported && !it.is_implicit);
         let mut found: Vec<_> = own.filter_map(|it| Some((self.model.indexes_of(&it.name)?, &*it.name))).collect();
-        found.sort_unstable();
+        found.order();
         found.into_iter().map(|(_, name)| name).collect()
     }
 

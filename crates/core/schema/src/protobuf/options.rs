@@ -2,6 +2,7 @@
 
 use std::iter::Peekable;
 
+use ottla_collections::Order as _;
 use prost_types::field_descriptor_proto::Type;
 use prost_types::{FieldDescriptorProto, UninterpretedOption};
 
@@ -151,7 +152,7 @@ impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
         }
 
         if self.order == Order::Sorted {
-            members.sort_by(|a, b| a.0.cmp(&b.0));
+            members.order_by(|a, b| a.0.cmp(&b.0));
         }
 
         Some(members)

@@ -1,6 +1,6 @@
 //! Prints a file in the layout of Confluent's registry, which determines a schema's identity.
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use prost_types::field_descriptor_proto::Type;
 use prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, ServiceDescriptorProto,
@@ -72,7 +72,7 @@ impl Printer {
         });
 
         let mut imports = self.ordered(imports, |import| import.1);
-        imports.sort_by_key(|import| import.0);
+        imports.order_by_key(|import| import.0);
         self.starts_section = true;
         imports.iter().try_for_each(|(kind, path)| self.line(&format!("import {kind}{};", quote(path.as_bytes()))))
     }

@@ -1,5 +1,6 @@
 //! Checks a payload against a message by walking the wire format, without building any values.
 
+use ottla_collections::Order as _;
 use prost::encoding::WireType;
 use prost_types::field_descriptor_proto::{Label, Type};
 
@@ -129,7 +130,7 @@ impl Validator<'_> {
 }
 
 fn check_required(message: &Message, mut present: Vec<u32>) -> Result<(), PayloadError> {
-    present.sort_unstable();
+    present.order();
     present.dedup();
 
     if present.len() == message.required_count {

@@ -41,6 +41,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use crossbeam_utils::CachePadded;
+use ottla_collections::Order as _;
 use ottla_engine::effect::Claim;
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::group::{GroupReport, MonitoredGroups};
@@ -395,7 +396,7 @@ impl Driver {
     /// Returns the share-partitions that this node leads and has loaded, sorted by group and partition.
     pub(crate) fn share_partitions(self: &Arc<Self>) -> Vec<SharePartitionStatus> {
         let mut partitions = self.inspect(|core| core.machine.share_partitions(self.clock.mono()));
-        partitions.sort_unstable_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+        partitions.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
         partitions
     }
 

@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use ottla_collections::Order as _;
 use rustix::io::Errno;
 use tokio::net::{TcpListener, TcpSocket};
 
@@ -78,7 +79,7 @@ async fn resolve(host: &str) -> io::Result<Vec<SocketAddr>> {
         "localhost" => both(Ipv4Addr::LOCALHOST, Ipv6Addr::LOCALHOST),
         _ => {
             let mut addresses: Vec<SocketAddr> = tokio::net::lookup_host((host, 0)).await?.collect();
-            addresses.sort_unstable();
+            addresses.order();
             addresses.dedup();
             Ok(addresses)
         }

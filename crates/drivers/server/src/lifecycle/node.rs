@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_collections::Order as _;
 use ottla_config::broker::{SOCKET_RECEIVE_BUFFER_BYTES, SOCKET_SEND_BUFFER_BYTES};
 use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
@@ -511,7 +512,7 @@ async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result
 fn proposed_id(config: &NodeConfig) -> Uuid {
     let mut voters: Vec<String> =
         config.quorum.voters.iter().map(|(id, endpoint)| format!("{id}@{endpoint}")).collect();
-    voters.sort();
+    voters.order();
 
     let half = |salt: u8| {
         let mut hasher = std::hash::DefaultHasher::new();

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ottla_access::Owner;
+use ottla_collections::Order as _;
 use ottla_engine::Mono;
 
 use super::Net;
@@ -60,7 +61,7 @@ fn abort_holders(mut peers: Vec<Arc<Peer>>, limit_bytes: u64, request_bytes: u64
             continue;
         }
 
-        held.sort_unstable_by_key(|(bytes, _)| Reverse(*bytes));
+        held.order_by_key(|(bytes, _)| Reverse(*bytes));
         for (bytes, peer) in held {
             if total_bytes > share_bytes {
                 total_bytes -= bytes;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use ottla_collections::Order as _;
 use ottla_engine::Mono;
 use ottla_engine::api::{ListenerType, is_inter_broker_request};
 use ottla_engine::effect::Response;
@@ -143,7 +144,7 @@ fn log_request(caller: &Caller, version: i16, duration: Duration, response: &Res
         body.for_each_error(|code| errors.push(ErrorCode::from_wire(code).name()));
     }
 
-    errors.sort_unstable();
+    errors.order();
     errors.dedup();
 
     let errors = (!errors.is_empty()).then(|| errors.join(","));

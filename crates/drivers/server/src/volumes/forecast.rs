@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use ottla_collections::Order as _;
 use ottla_extension::volume::{Cleanup, Forecast, TopicGrowth, TopicSpace};
 use ottla_protocol::ids::TopicId;
 use ottla_storage_api::log::LogConfig;
@@ -51,7 +52,7 @@ pub(super) fn largest_topics(sample: &Sample, find_limits: FindLimits<'_>) -> Ve
 
     let mut sizes = Vec::from_iter(sizes);
     sizes.retain(|(_, size_bytes)| *size_bytes > sample.total_bytes / NAMED_SHARE);
-    sizes.sort_unstable_by_key(|(id, size_bytes)| (Reverse(*size_bytes), *id));
+    sizes.order_by_key(|(id, size_bytes)| (Reverse(*size_bytes), *id));
 
     let topics = sizes.into_iter().filter_map(|(id, _)| Some(find_limits(id)?.space(id, sample)));
     topics.take(NAMED_TOPICS).collect()
@@ -79,7 +80,7 @@ fn extend(trend: &Trend, sample: &Sample, find_limits: FindLimits<'_>) -> Option
     })?;
 
     topics.retain(|topic| topic.added_bytes(full_in_seconds) > sample.usable_bytes / NAMED_SHARE);
-    topics.sort_unstable_by_key(|topic| (Reverse(topic.added_bytes(full_in_seconds)), topic.id));
+    topics.order_by_key(|topic| (Reverse(topic.added_bytes(full_in_seconds)), topic.id));
     let growing = topics.iter().take(NAMED_TOPICS).map(|topic| topic.growth(sample)).collect();
     Some(Forecast { full_in_seconds, growing, other_bytes_per_second: trend.other_bytes_per_second })
 }

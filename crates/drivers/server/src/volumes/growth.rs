@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{LogId, TopicId};
 
 const MINUTE: u64 = 60;
@@ -271,12 +272,12 @@ impl Period {
 
 /// Returns the mean of the rates, but at most twice the lowest, so that a burst does not count.
 fn sustained(mut rates: [u64; PERIODS]) -> u64 {
-    rates.sort_unstable();
+    rates.order();
     let mean = rates.into_iter().fold(0, u64::saturating_add) / PERIODS as u64;
     mean.min(rates[0].saturating_mul(2))
 }
 
 fn median(mut rates: [u64; PERIODS]) -> u64 {
-    rates.sort_unstable();
+    rates.order();
     rates[PERIODS / 2]
 }

@@ -9,7 +9,7 @@
 //! deposed node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
 //! partitions can then be reassigned while it still owns them.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 use super::Anomaly;
 use crate::client::SESSION_MS;
@@ -29,7 +29,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
     let mut found = Vec::new();
     for ((group, tp), mut owners) in owned {
-        owners.sort_by_key(|op| op.invoked);
+        owners.order_by_key(|op| op.invoked);
 
         // Of the ownership periods visited so far, the one that ends last.
         let mut last_to_end: Option<&Operation> = None;

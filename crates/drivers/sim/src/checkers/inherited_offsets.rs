@@ -5,7 +5,7 @@
 //! therefore not exceed the number of records sent before the response arrived, plus the number of markers below that
 //! end offset.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::TopicId;
 
 use super::Anomaly;
@@ -22,11 +22,11 @@ struct Sent {
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut sends: Vec<_> = history.sends().collect();
-    sends.sort_by_key(|(op, ..)| op.invoked);
+    sends.order_by_key(|(op, ..)| op.invoked);
 
     let mut sends = sends.into_iter().peekable();
     let mut ends: Vec<_> = history.operations.iter().filter_map(|op| reported_end(op).map(|end| (op, end))).collect();
-    ends.sort_by_key(|(op, _)| op.completed);
+    ends.order_by_key(|(op, _)| op.completed);
 
     let mut sent: OrdMap<_, Sent> = OrdMap::new();
     let mut known_ends: OrdMap<&Tp, i64> = OrdMap::new();

@@ -1,6 +1,8 @@
 //! Detects `nonmonotonic-send`: a producer's batches are stored out of send order although the producer is idempotent
 //! or never retries.
 
+use ottla_collections::Order as _;
+
 use super::Anomaly;
 use super::acknowledged::by_partition;
 use crate::history::{History, OpKind};
@@ -12,7 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for (tp, batches) in by_partition(history, NAME) {
         let mut batches = batches.all;
         batches.retain(|batch| matches!(batch.send.kind, OpKind::Send { is_exactly_once: true, .. }));
-        batches.sort_by_key(|batch| (batch.send.process, batch.send.invoked, batch.offsets.start));
+        batches.order_by_key(|batch| (batch.send.process, batch.send.invoked, batch.offsets.start));
 
         for (first, next) in batches.iter().zip(batches.iter().skip(1)) {
             if first.send.process == next.send.process && next.offsets.start < first.offsets.start {

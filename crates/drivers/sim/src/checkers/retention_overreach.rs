@@ -3,7 +3,7 @@
 //! A record may be below the log start offset only if DeleteRecords covered it, it is older than `retention.ms`, or the
 //! log after that record had at least `retention.bytes`.
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 use super::Anomaly;
 use crate::history::{Excuse, History, OpKind, Operation, Outcome, Tp};
@@ -84,7 +84,7 @@ pub(super) struct Acknowledged {
 /// Returns the acknowledged records by offset. If a dropped fsync has given an offset to two, it has the later one.
 pub(super) fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, Acknowledged> {
     let mut sends = Vec::from_iter(history.sends().filter(|(op, at, ..)| *at == tp && op.outcome == Outcome::Ok));
-    sends.sort_by_key(|(op, ..)| op.completed);
+    sends.order_by_key(|(op, ..)| op.completed);
 
     let mut records = OrdMap::new();
     for (op, _, values, base) in sends {

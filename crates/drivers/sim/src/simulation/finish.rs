@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{LogId, Offset, PartitionId};
 use ottla_storage::CrashKind;
 
@@ -17,7 +18,7 @@ impl Simulation {
         self.record_unanswered_share_requests();
         self.history.dead_letters = self.read_dead_letters();
         // Restore completion order, because some operations are recorded after their completion time.
-        self.history.operations.sort_by_key(|op| op.completed);
+        self.history.operations.order_by_key(|op| op.completed);
 
         self.history.has_leader_only_acks = !self.plan.flushes_before_ack;
         let may_lose_leader = self.plan.replication_factor() > 1 || self.plan.crash != CrashKind::Process;
@@ -64,7 +65,7 @@ impl Simulation {
                 self.history.final_logs.push((tp, final_log));
             }
         }
-        self.history.held_expirations.sort_by_key(|expiration| expiration.at);
+        self.history.held_expirations.order_by_key(|expiration| expiration.at);
         self.anomalies.extend(crate::checkers::check(&self.history));
         Report {
             history: self.history,

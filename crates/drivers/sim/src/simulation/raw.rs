@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use ottla_collections::Order as _;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::{BatchHeader, batches};
 use ottla_storage::{Disk as _, FileMode, MemDisk};
@@ -43,7 +44,7 @@ pub(super) fn segments(disk: &MemDisk, dir: &Path) -> Vec<(Offset, PathBuf)> {
     let names = disk.list(dir).unwrap_or_default().into_iter().map(|entry| entry.name);
     let segment = |name: String| Some((Offset::new(name.strip_suffix(".log")?.parse().ok()?), dir.join(name)));
     let mut segments: Vec<_> = names.filter_map(segment).collect();
-    segments.sort();
+    segments.order();
     segments
 }
 

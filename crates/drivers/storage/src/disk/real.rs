@@ -11,6 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::Timestamp;
 
 use super::background::{self, Workers};
@@ -70,7 +71,7 @@ impl Disk for RealDisk {
             }
         }
 
-        entries.sort_unstable();
+        entries.order();
         Ok(entries)
     }
 

@@ -8,7 +8,7 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::Timestamp;
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
@@ -89,7 +89,7 @@ pub(crate) fn read_runs(disk: &dyn Disk, log_dir: &Path) -> io::Result<Option<Or
     }
 
     let mut areas = read_areas(&*journal, path)?;
-    areas.sort_unstable_by_key(|area| area.generation);
+    areas.order_by_key(|area| area.generation);
 
     let mut files = OrdMap::new();
     for (name, mut runs) in merge_entries(&areas) {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 use ottla_storage_api::log::{LogSearch, OffsetQuery, StorageError, TimestampAndOffset};
@@ -80,7 +81,7 @@ impl Search<'_> {
                 candidates.push((newest.timestamp, segment));
             }
         }
-        candidates.sort_by_key(|(upper_bound, _)| Reverse(*upper_bound));
+        candidates.order_by_key(|(upper_bound, _)| Reverse(*upper_bound));
 
         let mut best = None;
         for (upper_bound, segment) in candidates {

@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::{LogId, Offset, Uuid};
 use ottla_protocol::records::{BatchHeader, BatchView};
 use ottla_storage_api::log::{EpochCache, StrayId, StrayLog, StrayPart};
@@ -186,7 +186,7 @@ fn segments_with_data(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<Offset>> {
         }
     }
 
-    bases.sort_unstable();
+    bases.order();
     Ok(bases)
 }
 
@@ -239,7 +239,7 @@ fn remove_earlier_segments(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
 
 fn remove_segments_before(disk: &dyn Disk, dir: &Path, first_kept: Offset) -> io::Result<()> {
     let mut entries = disk.list(dir)?;
-    entries.sort();
+    entries.order();
     for entry in entries {
         if names::parse_segment_file(&entry.name).is_some_and(|(base, ..)| base < first_kept) {
             disk.remove_file(&dir.join(entry.name))?;

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::records::{BatchView, MAX_DECOMPRESSED_BYTES};
 use ottla_storage_api::log::{LogSearch, OffsetQuery, TimestampAndOffset};
@@ -44,7 +45,7 @@ impl RemoteStorage {
         gap?;
         let rank = |found: &Found| found.map(|it| (it.timestamp, Reverse(it.offset)));
         let mut newest = local;
-        links.sort_by_key(|link| Reverse(link.segment.max_timestamp));
+        links.order_by_key(|link| Reverse(link.segment.max_timestamp));
 
         for link in links {
             if rank(&newest) >= Some((link.segment.max_timestamp, Reverse(link.offsets.start))) {

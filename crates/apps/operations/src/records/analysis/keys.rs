@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 
 use super::sample::Sampled;
 
@@ -52,6 +52,6 @@ pub(super) fn rank<'a>(records: impl IntoIterator<Item = &'a Sampled>) -> Vec<Ta
     }
 
     let place = |it: &Tally| (it.example.partition, it.example.offset);
-    tallies.sort_by(|a, b| b.share.total_cmp(&a.share).then(place(a).cmp(&place(b))));
+    tallies.order_by(|a, b| b.share.total_cmp(&a.share).then(place(a).cmp(&place(b))));
     tallies
 }

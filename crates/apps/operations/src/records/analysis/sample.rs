@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use ottla_client::admin::TopicDescription;
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_lag::LogBounds;
 use tokio::time::{Instant, timeout_at};
 
@@ -156,7 +156,7 @@ impl Population {
             }
         }
 
-        strata.sort_by_key(|(source, it)| (source.offsets.end.abs_diff(it.end), Reverse(length(&source.offsets))));
+        strata.order_by_key(|(source, it)| (source.offsets.end.abs_diff(it.end), Reverse(length(&source.offsets))));
         strata
     }
 

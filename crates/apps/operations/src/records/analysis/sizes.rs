@@ -1,5 +1,6 @@
 //! The distribution of record sizes in a sample.
 
+use ottla_collections::Order as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -35,7 +36,7 @@ pub struct SizeBucket {
 impl RecordSizes {
     /// Sorts `records` by size. Returns `None` if there are none.
     pub(super) fn of(records: &mut [Sampled]) -> Option<Self> {
-        records.sort_by_key(|it| it.size_bytes);
+        records.order_by_key(|it| it.size_bytes);
 
         let records = &*records;
         let max_bytes = records.last()?.size_bytes;

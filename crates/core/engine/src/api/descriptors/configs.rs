@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResult;
@@ -100,7 +100,7 @@ impl Api for ListConfigResourcesRequest {
     }
 
     fn normalize(&mut self) {
-        self.resource_types.sort_unstable();
+        self.resource_types.order();
         self.resource_types.dedup();
     }
 }

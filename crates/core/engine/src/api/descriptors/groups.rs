@@ -3,6 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::delete_groups_response::DeletableGroupResult;
 use ottla_protocol::messages::leave_group_response::MemberResponse;
@@ -191,7 +192,7 @@ fn keep_known(filter: &mut Vec<String>) {
     if filter.iter().any(is_known) {
         filter.retain(is_known);
         filter.iter_mut().for_each(|name| name.make_ascii_lowercase());
-        filter.sort_unstable();
+        filter.order();
         filter.dedup();
     } else {
         filter.truncate(1);

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_topic_partitions_response::{Cursor, DescribeTopicPartitionsResponseTopic};
 use ottla_protocol::messages::find_coordinator_response::Coordinator;
@@ -65,10 +66,10 @@ fn split_metadata(mut request: MetadataRequest, options: SplitOptions) -> Plan {
     let topics = request.topics.get_or_insert_default();
     if options.version >= 12 && topics.iter().any(|topic| !topic.topic_id.is_zero()) {
         topics.retain(|topic| !topic.topic_id.is_zero());
-        topics.sort_unstable_by_key(|topic| topic.topic_id);
+        topics.order_by_key(|topic| topic.topic_id);
         topics.dedup_by_key(|topic| topic.topic_id);
     } else {
-        topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+        topics.order_by(|one, other| one.name.cmp(&other.name));
         topics.dedup_by(|one, other| one.name == other.name);
     }
 
@@ -125,7 +126,7 @@ fn split_page(mut request: DescribeTopicPartitionsRequest, options: SplitOptions
 
     let max = usize::try_from(options.max_page_partitions).unwrap_or(usize::MAX).max(1);
     let budget = PagePartitions(usize::try_from(request.response_partition_limit).unwrap_or(1).clamp(1, max));
-    request.topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+    request.topics.order_by(|one, other| one.name.cmp(&other.name));
     request.topics.dedup_by(|one, other| one.name == other.name);
 
     if let Some(cursor) = &request.cursor {

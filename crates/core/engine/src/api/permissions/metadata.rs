@@ -2,6 +2,7 @@
 
 use ottla_access::acl::Operation::{Alter, ClusterAction, Create, Describe};
 use ottla_access::acl::{CLUSTER_NAME, ResourceType};
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -30,7 +31,7 @@ impl Authorize for MetadataRequest {
             topics.retain(|topic| !topic.topic_id.is_zero());
         }
 
-        topics.sort_unstable_by(|one, other| (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name)));
+        topics.order_by(|one, other| (one.topic_id, &one.name).cmp(&(other.topic_id, &other.name)));
         topics.dedup();
 
         let denied = Denied::extract(topics, |topic| deny_topic(&mut check.guard, topic, may_auto_create));

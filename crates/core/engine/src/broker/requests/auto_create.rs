@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_extension::tags::AUTO_CREATED_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -182,7 +182,7 @@ fn missing_topics(
     let requested = describe::topics_by_name(body, request.version).into_iter();
     let allowed = requested.filter(is_missing).filter(|name| !is_reserved(name));
     let mut missing: Vec<String> = allowed.map(ToString::to_string).collect();
-    missing.sort_unstable();
+    missing.order();
     missing.dedup();
     missing
 }

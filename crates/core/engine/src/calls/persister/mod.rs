@@ -10,7 +10,7 @@ pub(crate) mod values;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, LogId};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
@@ -205,7 +205,7 @@ impl CallItem for PendingOperation {
             }
         }
 
-        batch.sort_unstable_by_key(|pending| pending.key.log);
+        batch.order_by_key(|pending| pending.key.log);
         batch
     }
 

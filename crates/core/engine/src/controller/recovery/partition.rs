@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 
 use super::choice::{Candidate, Choice, LogEnd, ReplicaLog, choose};
@@ -185,7 +185,7 @@ impl PartitionRecovery {
 
         // Sort the last leader first, so that it wins a tie. The other replicas may have missed a DeleteRecords
         // request.
-        candidates.sort_by_key(|candidate| !candidate.was_last_leader);
+        candidates.order_by_key(|candidate| !candidate.was_last_leader);
         candidates
     }
 }

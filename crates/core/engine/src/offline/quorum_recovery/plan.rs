@@ -4,7 +4,7 @@ use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_extension::quorum::MemberStatus;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionName, Timestamp};
 use ottla_protocol::messages::{MetadataRecord, PartitionRecord, ProducerIdsRecord};
@@ -137,7 +137,7 @@ fn check_quorum_is_lost(survivor: &Survivor, peers: &OrdMap<NodeId, PeerState>) 
     }
 
     if voting.len() * 2 > survivor.voters.len() {
-        voting.sort_unstable();
+        voting.order();
         return Err(Refusal::HasMajority(voting));
     }
     Ok(())

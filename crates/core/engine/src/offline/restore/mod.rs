@@ -12,7 +12,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_config::balancer::AUTO_REPLICATION;
 use ottla_extension::mirror::MirrorId;
 use ottla_extension::tags::ADDED_PARTITION_TAG;
@@ -278,7 +278,7 @@ impl Source {
     #[must_use]
     pub fn topics(&self) -> Vec<Arc<Topic>> {
         let mut topics: Vec<_> = self.image.topics.iter().filter(|it| has_backup(&it.name)).cloned().collect();
-        topics.sort_by_key(|topic| Self::refers_to_offsets(topic));
+        topics.order_by_key(|topic| Self::refers_to_offsets(topic));
         topics
     }
 }

@@ -6,7 +6,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 use super::messages;
 use super::peers::{ReplicaKey, RequestState};
@@ -53,7 +53,7 @@ impl Raft {
 
         let voters = leader.replicas.iter().filter(|(_, progress)| progress.is_voter());
         let mut ends: Vec<_> = voters.map(|(key, progress)| (progress.end_offset, *key)).collect();
-        ends.sort_unstable_by(|a, b| b.cmp(a));
+        ends.order_by(|a, b| b.cmp(a));
         ends.into_iter().map(|(_, key)| key).collect()
     }
 

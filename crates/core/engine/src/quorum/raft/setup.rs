@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::voters_record;
 
@@ -123,7 +124,7 @@ impl RaftSetup {
         let listener = config.controller_listener_name();
         let mut endpoints: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(endpoint).collect();
         // The first controller listener comes first.
-        endpoints.sort_by_key(|endpoint| endpoint.name != listener);
+        endpoints.order_by_key(|endpoint| endpoint.name != listener);
 
         Self {
             node: config.node_id,

@@ -4,6 +4,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::Offset;
 use ottla_storage_api::log::{DiskJob, MetadataFile, MetadataLoss, StartupScan};
 
@@ -140,7 +141,7 @@ impl Raft {
         let bootstrap = self.setup.bootstrap.iter().filter(|endpoint| Some(*endpoint) != own.as_ref());
         let mut endpoints: Vec<_> =
             voters.filter_map(|voter| voter.endpoint.as_ref()).chain(bootstrap).cloned().collect();
-        endpoints.sort();
+        endpoints.order();
         endpoints.dedup();
         endpoints
     }

@@ -13,7 +13,7 @@
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset};
 
 use crate::primitives::time::Mono;
@@ -360,7 +360,7 @@ impl Leadership {
                 None => return None,
             }
         }
-        isr.sort_unstable();
+        isr.order();
 
         let leader = rules.leader;
         assert_eq!(

@@ -2,6 +2,7 @@
 
 use std::fmt::{Debug, Display};
 
+use ottla_collections::Order as _;
 use prost_types::UninterpretedOption;
 use prost_types::field_descriptor_proto::Type;
 use prost_types::uninterpreted_option::NamePart;
@@ -74,7 +75,7 @@ fn aggregate(
         }
 
         if model.map_entry(field).is_some() {
-            texts.sort_unstable();
+            texts.order();
         }
 
         let name = &field.name;

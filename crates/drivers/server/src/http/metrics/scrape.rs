@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::memory::BudgetReport;
@@ -93,7 +93,7 @@ impl Scrape {
         let topics = topics(&replicas, &log_sizes, &node.counters);
 
         replicas.retain(|replica| replica.is_online);
-        replicas.sort_by(|a, b| a.name.cmp(&b.name));
+        replicas.order_by(|a, b| a.name.cmp(&b.name));
 
         let monitored = node.driver.monitored_groups();
         Self {

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::Timestamp;
 
 use super::faults::Rng;
@@ -155,7 +156,7 @@ impl Inode {
 
         // Overlapping writes must not split a sector, which the device writes as a whole.
         let mut pending: Vec<Range<usize>> = self.unflushed.iter().chain(&self.failed).cloned().collect();
-        pending.sort_unstable_by_key(|range| range.start);
+        pending.order_by_key(|range| range.start);
         pending.dedup_by(|next, merged| {
             let overlaps = next.start < merged.end;
             merged.end = if overlaps { merged.end.max(next.end) } else { merged.end };
@@ -192,7 +193,7 @@ impl Inode {
         let falsely_synced =
             self.falsely_synced.iter().flat_map(|range| range.start..range.end.min(self.written.len()));
         let mut missing: Vec<usize> = falsely_synced.filter(|at| self.written.get(*at) != surviving.get(*at)).collect();
-        missing.sort_unstable();
+        missing.order();
         missing.dedup();
 
         let mut ranges: Vec<Range<usize>> = Vec::new();

@@ -13,6 +13,7 @@ use std::io;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use ottla_collections::Order as _;
 use ottla_extension::omissions::Omissions;
 use ottla_protocol::ids::Offset;
 use ottla_storage_api::log::StorageError;
@@ -201,7 +202,7 @@ fn files_with_suffix(entries: &[Entry], suffix: &str) -> Vec<(Offset, FileKind)>
         }
     }
 
-    files.sort_unstable();
+    files.order();
     files
 }
 

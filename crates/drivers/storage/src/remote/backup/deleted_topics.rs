@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::{LogId, Timestamp, TopicId};
 use ottla_storage_api::log::DeletedTopic;
 use ottla_storage_api::remote::{Completeness, RestorableTopic};
@@ -90,7 +90,7 @@ impl Catalog {
     /// Removes the tombstones below the floor, and the oldest ones beyond [`MAX_TOMBSTONE_BYTES`].
     pub(super) fn expire_deleted(&mut self) {
         let mut by_age = Vec::from_iter(self.deleted.values());
-        by_age.sort_by_key(|tombstone| tombstone.last_used_entry);
+        by_age.order_by_key(|tombstone| tombstone.last_used_entry);
 
         let mut floor = self.floor;
         let mut total_bytes = 0;

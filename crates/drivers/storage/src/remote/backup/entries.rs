@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
+use ottla_collections::Order as _;
 use ottla_protocol::records::crc32c;
 use ottla_storage_api::log::StorageError;
 use ottla_storage_api::remote::{BackupTime, HistoryId};
@@ -130,7 +131,7 @@ impl Backup {
     pub(super) async fn list_entries(&self, first: u64) -> Outcome<Vec<u64>> {
         let keys = self.bucket.list_after(&self.key("catalog"), &self.entry_key(first.saturating_sub(1))).await?;
         let mut numbers: Vec<u64> = keys.iter().filter_map(|key| key.rsplit('/').next()?.parse().ok()).collect();
-        numbers.sort_unstable();
+        numbers.order();
         Ok(numbers)
     }
 

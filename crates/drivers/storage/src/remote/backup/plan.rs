@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::{LogId, Offset};
 use ottla_protocol::records::crc32c;
 use ottla_storage_api::log::EpochCache;
@@ -182,7 +182,7 @@ impl Backup {
 
         let searches = stems.iter().map(|stem| self.find_segment(stem, &sizes).boxed()).collect();
         let mut segments: Vec<_> = concurrently(searches).await?.into_iter().flatten().collect();
-        segments.sort_by_key(|segment| segment.offsets.start);
+        segments.order_by_key(|segment| segment.offsets.start);
         Ok(segments)
     }
 

@@ -5,7 +5,7 @@
 //! cluster does not own. The search lists the store instead of trusting the catalog, so it also finds lost uploads.
 
 use futures_util::{FutureExt as _, TryStreamExt as _};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_extension::remote::Remnant;
 use ottla_protocol::ids::{LogId, Offset, PartitionId, TopicId};
 use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, batches};
@@ -91,7 +91,7 @@ impl Search<'_> {
     async fn search_topic(&self, name: &str, topic_id: TopicId) -> Outcome<Vec<Remnant>> {
         let prefix = &self.backup.key_prefix;
         let mut keys = self.backup.bucket.list_keys(&topic_dir(prefix, name, topic_id)).await?;
-        keys.sort();
+        keys.order();
 
         let mut remains = Vec::new();
         for key in &keys {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_storage_api::log::StorageErrorKind;
 use ottla_storage_api::remote::LogBackup;
 use ottla_storage_api::remote::{
@@ -268,7 +268,7 @@ fn outdated_copies<'a>(catalog: &Catalog, round: &'a BackupRound, copier: &Copie
     }
 
     // A rewrite or a large backlog must not delay the other partitions.
-    outdated.sort_by_key(|OutdatedCopy { leader, old, .. }| {
+    outdated.order_by_key(|OutdatedCopy { leader, old, .. }| {
         let backlog = leader.offsets.end.get() - old.current.copied_end().get();
         (old.rewrite.is_some(), backlog)
     });

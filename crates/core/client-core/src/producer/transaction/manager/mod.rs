@@ -5,7 +5,7 @@ mod steps;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 
 pub(in crate::producer) use self::steps::TransactionRequest;
@@ -146,7 +146,7 @@ impl TransactionManager {
             return Err(TransactionError::OffsetsPending);
         }
 
-        offsets.sort_by(|a, b| a.partition.cmp(&b.partition));
+        offsets.order_by(|a, b| a.partition.cmp(&b.partition));
         let is_added = self.protocol == TransactionProtocol::V2;
         self.current.offsets = Some(PendingOffsets { offsets, group, is_added });
         Ok(())

@@ -6,7 +6,7 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, LogId, NodeId};
 use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
@@ -162,7 +162,7 @@ impl Session {
             };
         }
 
-        updates.sort_unstable_by_key(|(log, _)| *log);
+        updates.order_by_key(|(log, _)| *log);
         updates
     }
 

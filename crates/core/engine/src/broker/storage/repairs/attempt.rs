@@ -8,6 +8,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, LogId, NodeId, Offset};
@@ -89,7 +90,7 @@ impl Repairs {
         if may_copy(replica, &attempt.range) {
             attempt.sources.extend(partition.replicas.iter().filter(|node| **node != cx.config.node_id));
             // The in-sync replicas sort last, and are therefore asked first.
-            attempt.sources.sort_by_key(|node| partition.isr.contains(node));
+            attempt.sources.order_by_key(|node| partition.isr.contains(node));
             self.ask_next_source(attempt, shared, cx);
         }
     }

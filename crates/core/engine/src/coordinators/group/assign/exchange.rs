@@ -16,7 +16,7 @@ use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 
 /// The maximum amount of work for the search, counted in cohorts and moves examined. Only groups with hundreds of
 /// different subscriptions reach this limit. Some partitions may then stay non-local.
@@ -170,7 +170,7 @@ impl Table {
         let min_load = self.cohorts.iter().map(Cohort::min_load).min().unwrap_or(0);
         let mut fullest: Vec<usize> =
             (0..self.cohorts.len()).filter(|at| self.cohorts[*at].max_load() > min_load + 1).collect();
-        fullest.sort_by_key(|at| core::cmp::Reverse(self.cohorts[*at].max_load()));
+        fullest.order_by_key(|at| core::cmp::Reverse(self.cohorts[*at].max_load()));
 
         let mut has_moved = false;
         for from in fullest {

@@ -4,7 +4,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ids::{PartitionId, TopicId};
 
 use super::exchange::{Candidate, Item, assign_balanced, exchange};
@@ -65,7 +65,7 @@ pub(super) fn cohorts(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, rac
 
     // Sort by position in the previous owner's assignment. Earlier items have priority for staying with their owner, so
     // the members with the most partitions lose partitions first.
-    items.sort_by_key(|item| previous_owners.get(&item.value).map_or(usize::MAX, |(nth, _)| *nth));
+    items.order_by_key(|item| previous_owners.get(&item.value).map_or(usize::MAX, |(nth, _)| *nth));
 
     let sizes: Vec<usize> = by_subscription_and_rack.values().map(Vec::len).collect();
     let shares = assign_balanced(&sizes, items);
@@ -109,7 +109,7 @@ pub(super) fn exchange_ranges(
     let sizes: Vec<usize> = by_rack.values().map(Vec::len).collect();
     let mut ranges: Vec<(usize, Vec<PartitionId>)> = Vec::new();
     for (member_indexes, mut share) in by_rack.into_values().zip(exchange(&sizes, items)) {
-        share.sort_unstable();
+        share.order();
         let mut share = share.into_iter();
         ranges.extend(member_indexes.into_iter().map(|at| {
             let length = lengths.get(at).copied().unwrap_or(0);
@@ -117,6 +117,6 @@ pub(super) fn exchange_ranges(
         }));
     }
 
-    ranges.sort_unstable_by_key(|(at, _)| *at);
+    ranges.order_by_key(|(at, _)| *at);
     ranges.into_iter().map(|(_, range)| range).collect()
 }

@@ -11,7 +11,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ids::TopicId;
 
 use super::racks::{Racks, cohorts};
@@ -141,7 +141,7 @@ impl Spread {
         // A member is overloaded only if it has at least two partitions more than the minimum.
         let overloaded = self.classes.iter().flat_map(|class| class.range((min_load + 2, 0)..));
         let mut fullest: Vec<(usize, usize)> = overloaded.copied().collect();
-        fullest.sort_unstable_by_key(|(load, at)| (core::cmp::Reverse(*load), *at));
+        fullest.order_by_key(|(load, at)| (core::cmp::Reverse(*load), *at));
 
         let mut has_moved = false;
         for (_, from) in fullest {

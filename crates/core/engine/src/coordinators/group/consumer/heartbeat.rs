@@ -5,6 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::{PartitionId, Uuid};
 use ottla_protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_protocol::messages::{
@@ -122,7 +123,7 @@ fn updated_metadata(
 ) -> ConsumerGroupMemberMetadataValue {
     let or = |new: &Option<String>, old: &Option<String>| new.as_ref().or(old.as_ref()).cloned();
     let mut names = request.subscribed_topic_names.clone().unwrap_or_else(|| metadata.subscribed_topic_names.clone());
-    names.sort_unstable();
+    names.order();
     names.dedup();
 
     let timeout = request.rebalance_timeout_ms;

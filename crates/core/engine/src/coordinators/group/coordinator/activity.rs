@@ -7,7 +7,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ids::Timestamp;
 
 use crate::coordinators::group::modern::hash_bytes;
@@ -120,7 +120,7 @@ pub(super) fn select_empty<'a>(shards: impl Iterator<Item = &'a ActivityIndex>, 
         });
 
         // If the round does not fit, prefer the groups that were active last.
-        taken.sort_unstable();
+        taken.order();
 
         let remaining = max - selected.len();
         selected.extend(taken.into_iter().rev().take(remaining).map(|(_, id)| (round, id.clone())));

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::OffsetCommitKey;
@@ -91,7 +91,7 @@ impl Lookups {
         }
 
         // If there are too many, the topics with offsets are the ones to forget.
-        names.sort_by_key(|name| has_offset(offsets, name));
+        names.order_by_key(|name| has_offset(offsets, name));
         lookup.topics = TopicNames::new(names);
     }
 

@@ -3,6 +3,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
+
 use super::GroupCoordinator;
 use super::activity::select_empty;
 use super::group::Group;
@@ -41,7 +43,7 @@ impl MonitoredGroups {
     /// that abandoned groups cannot use up a limit on metric series before them.
     #[must_use]
     pub fn into_ids(mut self) -> Vec<Arc<str>> {
-        self.groups.sort_unstable();
+        self.groups.order();
         self.groups.into_iter().map(|(_, id)| id).collect()
     }
 }

@@ -18,6 +18,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
+use ottla_collections::Order as _;
 use ottla_extension::tags::LIST_UNCOMMITTED_TAG;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
@@ -143,7 +144,7 @@ fn start_unlisted(topic: &mut OffsetFetchResponseTopics, image: &Image, offsets:
             topic.partitions.push(OffsetFetchResponsePartitions { committed_offset: 0, ..entry });
         }
     }
-    topic.partitions.sort_by_key(|entry| entry.partition_index);
+    topic.partitions.order_by_key(|entry| entry.partition_index);
 }
 
 /// Returns the most entries that [`start_unlisted`] adds for a group.

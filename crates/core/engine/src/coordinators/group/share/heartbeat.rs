@@ -3,7 +3,7 @@
 
 use alloc::string::ToString as _;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_protocol::messages::{
@@ -55,7 +55,7 @@ impl ShareGroup {
         let before = self.previous_member_state(&sender);
         let mut names =
             request.subscribed_topic_names.as_ref().unwrap_or(&before.metadata.subscribed_topic_names).clone();
-        names.sort_unstable();
+        names.order();
         names.dedup();
         let trigger = if matches!(sender, Sender::New(_)) {
             Some(Trigger::MemberJoined)

@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::{OrdMap, OrdSet, Order as _};
 use ottla_protocol::ids::PartitionId;
 
 use super::tasks::{Role, Tasks};
@@ -71,7 +71,7 @@ pub(super) fn assign(members: &[Candidate<'_>], sets: &[TaskSet<'_>]) -> Vec<Tas
     // Keep tasks in partition order, so that a member that must shed some gives up a few of each subtopology. Place the
     // others in subtopology order, which spreads each subtopology over the members.
     let mut by_partition: Vec<usize> = (0..tasks.len()).collect();
-    by_partition.sort_by_key(|index| tasks[*index].partition);
+    by_partition.order_by_key(|index| tasks[*index].partition);
 
     loads.set_quota(tasks.len());
     for is_owner_only in [true, false] {
@@ -134,7 +134,7 @@ fn list_tasks<'a>(members: &[Candidate<'_>], sets: &[TaskSet<'a>], processes: us
         }
     }
 
-    tasks.iter_mut().for_each(|task| task.claims.sort_unstable());
+    tasks.iter_mut().for_each(|task| task.claims.order());
     tasks
 }
 

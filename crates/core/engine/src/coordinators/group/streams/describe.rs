@@ -4,6 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::Order as _;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::streams_group_describe_response::{
     self as response, Assignment, DescribedGroup, Endpoint, KeyValue, Subtopology, TaskIds, TaskOffset, TopicInfo,
@@ -67,7 +68,7 @@ impl StreamsGroup {
 fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> response::Topology {
     let sorted = |names: &[String]| {
         let mut names = names.to_vec();
-        names.sort_unstable();
+        names.order();
         names
     };
 
@@ -84,7 +85,7 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
         });
 
         let mut described: Vec<_> = described.collect();
-        described.sort_by(|a, b| a.name.cmp(&b.name));
+        described.order_by(|a, b| a.name.cmp(&b.name));
         described
     };
 

@@ -4,7 +4,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::streams_group_heartbeat_request::{self as request, TaskOffset};
 use ottla_protocol::messages::streams_group_member_metadata_value::{Endpoint, KeyValue};
@@ -139,7 +139,7 @@ impl StreamsGroup {
             let entry =
                 |it: &TaskOffset| (it.subtopology_id.as_str().into(), PartitionId::new(it.partition), it.offset);
             *list = sent.iter().map(entry).collect();
-            list.sort_unstable();
+            list.order();
         }
 
         self.transient.task_offset_bytes += stored.held_bytes().into_iter().sum::<usize>();

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, Order as _};
 use ottla_protocol::messages::streams_group_topology_value::{CopartitionGroup, Subtopology, TopicConfig, TopicInfo};
 use ottla_protocol::messages::{StreamsGroupTopologyValue, streams_group_heartbeat_request as request};
 
@@ -23,7 +23,7 @@ pub(super) struct Topology {
 
 impl Topology {
     pub(super) fn new(mut record: StreamsGroupTopologyValue) -> Self {
-        record.subtopologies.sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
+        record.subtopologies.order_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
         record.subtopologies.iter_mut().for_each(|subtopology| sort_groups(&mut subtopology.copartition_groups));
 
         let mut readers = OrdMap::new();
@@ -56,9 +56,9 @@ pub(super) fn inputs(subtopology: &Subtopology) -> impl Iterator<Item = &str> {
 /// Members list the topics of a join in any order (KAFKA-21302).
 fn sort_groups(groups: &mut [CopartitionGroup]) {
     for group in groups.iter_mut() {
-        group.source_topics.sort_unstable();
-        group.source_topic_regex.sort_unstable();
-        group.repartition_source_topics.sort_unstable();
+        group.source_topics.order();
+        group.source_topic_regex.order();
+        group.repartition_source_topics.order();
     }
 
     groups.sort_by_cached_key(|group| {

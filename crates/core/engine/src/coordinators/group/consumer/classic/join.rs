@@ -4,6 +4,7 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 
 use bytes::Bytes;
+use ottla_collections::Order as _;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::ids::Uuid;
@@ -155,7 +156,7 @@ fn metadata(
     subscription: &ConsumerProtocolSubscription,
 ) -> ConsumerGroupMemberMetadataValue {
     let mut names = subscription.topics.clone();
-    names.sort_unstable();
+    names.order();
     names.dedup();
 
     let protocols = request.protocols.iter().map(|protocol| ClassicProtocol {

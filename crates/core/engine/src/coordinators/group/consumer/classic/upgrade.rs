@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use ottla_collections::OrdSet;
+use ottla_collections::{OrdSet, Order as _};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::consumer::PROTOCOL_TYPE;
 use ottla_protocol::ids::{LogId, TopicId};
@@ -161,7 +161,7 @@ fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<
     let reported = embedded::owned(&subscription, cx.topics);
 
     let mut names = subscription.topics;
-    names.sort_unstable();
+    names.order();
     names.dedup();
 
     let supported =
