@@ -53,6 +53,7 @@ pub use self::backend::{Clients, LoginFlags, Remote, Settings};
 use self::change::Change;
 use self::error::{ApiError, Code, Needs, Result, all_succeeded};
 use self::json::{Int64, List, Named, NoQuery};
+pub use self::openapi::openapi;
 pub use self::policy::AnonymousAccess;
 use self::routes::Routes;
 use self::session::{Session, Sessions};
@@ -94,12 +95,6 @@ impl Api {
     pub(crate) fn router(self: Arc<Self>) -> Router {
         routes().into_router(&self)
     }
-}
-
-/// Returns the OpenAPI 3.1 description of the console's API.
-#[must_use]
-pub fn openapi() -> serde_json::Value {
-    routes().describe()
 }
 
 fn routes() -> Routes {

@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 use tracing::Instrument as _;
 
 use super::change::{self, Options, Outcome};
-use super::openapi::{self, JSON, Operation};
+use super::openapi::{JSON, Operation, openapi};
 use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
 /// Maximum number of concurrent POST requests of one user, and half the number for all users. The same limits apply
@@ -122,17 +122,18 @@ impl Routes {
         self.0.push((Operation::new::<Options, Outcome<C::Output>>(path, summary, JSON).with_change::<C>(), handler));
     }
 
-    pub(super) fn describe(&self) -> serde_json::Value {
-        openapi::document(self.0.iter().map(|(operation, _)| operation))
+    #[cfg(test)]
+    pub(super) fn operations(&self) -> impl Iterator<Item = &Operation> {
+        self.0.iter().map(|(operation, _)| operation)
     }
 
     pub(super) fn into_router(self, api: &Arc<Api>) -> Router {
-        static DESCRIPTION: LazyLock<serde_json::Value> = LazyLock::new(super::openapi);
+        static DESCRIPTION: LazyLock<serde_json::Value> = LazyLock::new(openapi);
 
         let mut router = Router::new().route(OPENAPI_PATH, get(async || Json(&*DESCRIPTION)));
         for (operation, handler) in self.0 {
             let api = Arc::clone(api);
-            let method = if operation.has_body() { MethodFilter::POST } else { MethodFilter::GET };
+            let method = if operation.has_body { MethodFilter::POST } else { MethodFilter::GET };
             let serve = move |request: Request| async move {
                 ([(header::CACHE_CONTROL, "no-store")], dispatch(api, handler, request).await)
             };

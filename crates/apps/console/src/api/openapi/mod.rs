@@ -1,24 +1,41 @@
-//! Generates the OpenAPI description from the types of the handlers.
+//! The OpenAPI description. A test generates it from the types of the handlers, and the manual embeds the result. The
+//! code that generates the schemas would otherwise be a fifth of this crate.
 
-use ottla_server::http::CONSOLE_API;
-use schemars::generate::SchemaSettings;
+#[cfg(test)]
+mod reference;
+
+use ottla_manual::Manual;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Change;
-use super::error::ErrorResponse;
-use super::policy::CSRF_HEADER;
 
 pub(super) const JSON: &str = "application/json";
+/// The description's name in the manual.
+const NAME: &str = "reference/openapi.json";
 
-/// Schemas are generated on demand, so that they do not slow down node startup.
 type Describe = fn(&mut SchemaGenerator) -> Schema;
 /// Request bodies, and their commands.
 type Examples = (Vec<Value>, Vec<String>);
 
-/// The description of one endpoint.
+/// Returns the OpenAPI 3.1 description of the console's API.
+#[must_use]
+pub fn openapi() -> Value {
+    let manual = Manual::load();
+    let found = manual.find(NAME).expect("the manual has the description");
+    serde_json::from_slice(found.file.bytes()).expect("a test compares the description with the generated one")
+}
+
+/// One endpoint.
 pub(super) struct Operation {
     pub(super) path: &'static str,
+    pub(super) has_body: bool,
+    /// `None` outside the tests, so that the compiler leaves out what it refers to.
+    description: Option<Description>,
+}
+
+#[cfg_attr(not(test), expect(dead_code, reason = "only the test that generates the description reads it"))]
+struct Description {
     summary: &'static str,
     media_type: &'static str,
     query: Describe,
@@ -33,99 +50,39 @@ impl Operation {
         summary: &'static str,
         media_type: &'static str,
     ) -> Self {
-        let response = SchemaGenerator::subschema_for::<T>;
-        Self { path, summary, media_type, query: Q::json_schema, body: None, response, examples: None }
-    }
-
-    pub(super) fn with_body<B: JsonSchema>(self) -> Self {
-        Self { body: Some(B::json_schema), ..self }
-    }
-
-    pub(super) fn with_change<C: Change>(self) -> Self {
-        let examples = || {
-            let parse = |body: &Value| serde_json::from_slice::<C>(body.to_string().as_bytes());
-            let command =
-                |body| parse(body).expect("a test parses every example").command().render("-b localhost:9092");
-            let bodies = C::examples();
-            let commands = bodies.iter().map(command).collect();
-            (bodies, commands)
-        };
-        Self { examples: Some(examples), ..self.with_body::<C>() }
-    }
-
-    pub(super) const fn has_body(&self) -> bool {
-        self.body.is_some()
-    }
-
-    fn describe(&self, requests: &mut SchemaGenerator, responses: &mut SchemaGenerator) -> Value {
-        let mut parameters = query_parameters((self.query)(requests).as_value());
-        let content = json!({ self.media_type: { "schema": (self.response)(responses) } });
-        let mut operation = json!({
-            "summary": self.summary,
-            "responses": {
-                "200": { "description": "Success", "content": content },
-                "default": { "$ref": "#/components/responses/Error" },
-            },
-        });
-
-        if let Some(body) = self.body {
-            let mut schema = body(requests).to_value();
-            if let Some((bodies, commands)) = self.examples.map(|examples| examples()) {
-                schema["examples"] = bodies.into();
-                operation["x-commands"] = commands.into();
-            }
-
-            operation["requestBody"] = json!({ "required": true, "content": { JSON: { "schema": schema } } });
-            parameters.push(json!({ "$ref": "#/components/parameters/Csrf" }));
+        let mut operation = Self { path, has_body: false, description: None };
+        if cfg!(test) {
+            let query = Q::json_schema;
+            let response = SchemaGenerator::subschema_for::<T>;
+            let description = Description { summary, media_type, query, body: None, response, examples: None };
+            operation.description = Some(description);
         }
-
-        operation["parameters"] = parameters.into();
         operation
     }
-}
 
-pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> Value {
-    let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
-    // Inline the request schemas, because the same type can have different schemas in requests and in responses: a
-    // request may omit a field that a response sets to null.
-    let mut requests = settings.clone().with(|it| it.inline_subschemas = true).into_generator();
-
-    let mut responses = settings.for_serialize().into_generator();
-    let mut paths = json!({});
-    for operation in operations {
-        let method = if operation.has_body() { "post" } else { "get" };
-        paths[format!("/{}", operation.path)][method] = operation.describe(&mut requests, &mut responses);
+    pub(super) fn with_body<B: JsonSchema>(mut self) -> Self {
+        if cfg!(test)
+            && let Some(description) = &mut self.description
+        {
+            description.body = Some(B::json_schema);
+        }
+        Self { has_body: true, ..self }
     }
 
-    let error = responses.subschema_for::<ErrorResponse>();
-    json!({
-        "openapi": "3.1.0",
-        "info": {
-            "title": "Ottla console",
-            "version": env!("CARGO_PKG_VERSION"),
-            "description": "Generated from the code by `cargo xtask docs`. A value that is unknown is null.",
-        },
-        "servers": [{ "url": CONSOLE_API.trim_end_matches('/') }],
-        "security": [{}, { "basic": [] }, { "bearer": [] }],
-        "paths": paths,
-        "components": {
-            "schemas": responses.take_definitions(true),
-            "responses": { "Error": { "description": "Failure", "content": { JSON: { "schema": error } } } },
-            "parameters": {
-                "Csrf": { "name": CSRF_HEADER, "in": "header", "required": true, "schema": { "const": "1" } },
-            },
-            "securitySchemes": {
-                "basic": { "type": "http", "scheme": "basic" },
-                "bearer": { "type": "http", "scheme": "bearer" },
-            },
-        },
-    })
+    pub(super) fn with_change<C: Change>(mut self) -> Self {
+        if cfg!(test)
+            && let Some(description) = &mut self.description
+        {
+            description.examples = Some(examples::<C>);
+        }
+        self.with_body::<C>()
+    }
 }
 
-fn query_parameters(query: &Value) -> Vec<Value> {
-    let is_required = |name: &str| query["required"].as_array().is_some_and(|names| names.iter().any(|it| it == name));
-    let fields = query["properties"].as_object().into_iter().flatten();
-    fields
-        .map(|(name, it)| json!({ "name": name, "in": "query", "required": is_required(name), "schema": it }))
-        .collect()
+fn examples<C: Change>() -> Examples {
+    let parse = |body: &Value| serde_json::from_slice::<C>(body.to_string().as_bytes());
+    let command = |body| parse(body).expect("a test parses every example").command().render("-b localhost:9092");
+    let bodies = C::examples();
+    let commands = bodies.iter().map(command).collect();
+    (bodies, commands)
 }

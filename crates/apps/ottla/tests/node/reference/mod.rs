@@ -203,11 +203,6 @@ fn metrics_reference_is_current() {
 }
 
 #[test]
-fn openapi_description_is_current() {
-    assert_file_current("openapi.json", &format!("{:#}\n", ottla_console::openapi()));
-}
-
-#[test]
 fn json_schema_of_the_cluster_file_is_current() {
     assert_file_current("cluster.schema.json", &format!("{:#}\n", Contents::json_schema()));
 }
