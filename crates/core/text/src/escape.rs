@@ -30,9 +30,9 @@ pub fn printable_json(json: &str) -> Cow<'_, str> {
     // Valid JSON has the characters below a space only as white space between its values.
     let needs_escape = |character: char| character > ' ' && is_control(character);
 
-    // The first test is much faster, and decides for most records.
-    let is_plain_ascii = json.is_ascii() && !json.contains('\x7f');
-    if is_plain_ascii || !json.contains(needs_escape) {
+    // The first test has no branches, so it is much faster. It decides for most records.
+    let is_suspect = json.bytes().fold(false, |is_suspect, byte| is_suspect | may_start_control(byte));
+    if !is_suspect || !json.contains(needs_escape) {
         return Cow::Borrowed(json);
     }
 
@@ -47,6 +47,11 @@ pub fn printable_json(json: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
+/// Returns whether the UTF-8 of some [control character](is_control) above a space starts with this byte.
+const fn may_start_control(byte: u8) -> bool {
+    (byte == 0x7f) | (byte == 0xc2) | (byte == 0xd8) | (byte == 0xe2)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -55,5 +60,12 @@ mod tests {
     fn only_control_characters_are_escaped() {
         assert_eq!(printable("注\n\x1b\u{9b}\u{202e}\u{2028}"), r"注\n\u{1b}\u{9b}\u{202e}\u{2028}");
         assert_eq!(printable_json("[\n\"注\x7f\u{9b}\u{202e}\"]"), "[\n\"注\\u007f\\u009b\\u202e\"]");
+    }
+
+    #[test]
+    fn every_control_character_is_escaped_in_json() {
+        for character in ('!'..=char::MAX).filter(|it| is_control(*it)) {
+            assert_eq!(printable_json(&String::from(character)), format!("\\u{:04x}", u32::from(character)));
+        }
     }
 }

@@ -72,14 +72,21 @@ impl RecordDecoder {
     /// Decodes the `fields` of a record of `topic`. Any other field has the outcome `None`.
     pub async fn decode(&mut self, topic: &str, record: &impl Parts, fields: &[Field]) -> Decoded {
         let mut decoded = Decoded::default();
-        if fields.contains(&Field::Key) {
+        if fields.contains(&Field::Key) && !self.is_shown_as_stored(topic, record, Field::Key) {
             decoded.key = self.decode_field(topic, record, Field::Key).await;
         }
 
-        if fields.contains(&Field::Value) {
+        if fields.contains(&Field::Value) && !self.is_shown_as_stored(topic, record, Field::Value) {
             decoded.value = self.decode_field(topic, record, Field::Value).await;
         }
         decoded
+    }
+
+    /// Recognizes the common case, text without a format, which then needs no future.
+    fn is_shown_as_stored(&self, topic: &str, record: &impl Parts, field: Field) -> bool {
+        let is_text = matches!(record.field(field), Some([b' '..=b'~', ..]));
+        let is_auto = matches!(self.formats.of(field), DataFormat::Auto);
+        is_text && is_auto && InternalTopic::named(topic).is_none() && id_header(record, field).is_none()
     }
 
     async fn decode_field(&mut self, topic: &str, record: &impl Parts, field: Field) -> Outcome {

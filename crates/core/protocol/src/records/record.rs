@@ -207,6 +207,7 @@ impl<'a> Cursor<'a> {
         Ok(*first)
     }
 
+    #[inline]
     fn varint(&mut self) -> Result<i32, RecordError> {
         read_varint(|| self.byte())?.ok_or_else(|| self.malformed("varint exceeds 32 bits"))
     }
