@@ -61,6 +61,25 @@ impl Scope {
         Self { json, bindings: OrdMap::new() }
     }
 
+    /// Like [`Self::of`], but may leave out what `condition` does not read. A trigger is checked on every tick.
+    pub(super) fn for_condition(condition: &str, state: &State, t_us: u64) -> Self {
+        let operands = Condition::parse(condition).map(|it| it.operands()).unwrap_or_default();
+        let paths = operands.into_iter().filter(|operand| serde_json::from_str::<Value>(operand).is_err());
+
+        let mut json = serde_json::json!({ "t_us": t_us });
+        for root in paths.filter_map(|path| path.split('.').next()) {
+            json[root] = match root {
+                "event" | "t_us" => continue,
+                "groups" => serde_json::json!(state.groups),
+                "ledger" => serde_json::json!(state.ledger),
+                "producers" => serde_json::json!(state.producers),
+                "topics" => serde_json::json!(state.topics),
+                _ => return Self::of(state, t_us),
+            };
+        }
+        Self { json, bindings: OrdMap::new() }
+    }
+
     pub(super) fn with_bindings(self, bindings: OrdMap<String, Value>) -> Self {
         Self { bindings, ..self }
     }

@@ -127,7 +127,9 @@ impl ScenarioRunner {
 
         self.work += state_scan_cost(recording.state());
 
-        let mut scope = Scope::of(recording.state(), recording.now);
+        let whole = || Scope::of(recording.state(), recording.now);
+        let mut scope =
+            that.as_ref().map_or_else(whole, |that| Scope::for_condition(that, recording.state(), recording.now));
         let holds = |scope: &Scope| that.as_ref().is_none_or(|that| scope.evaluate(that).0);
         for event in matching {
             self.work += 1;
@@ -135,11 +137,13 @@ impl ScenarioRunner {
 
             if holds(&scope) {
                 self.seen = event.seq;
+                scope = whole();
+                scope.set_event(event);
                 return Some(scope);
             }
         }
 
-        (filter.is_none() && holds(&scope)).then_some(scope)
+        (filter.is_none() && holds(&scope)).then(whole)
     }
 
     fn end(&mut self, recording: &mut Recording) {
