@@ -2,7 +2,8 @@
 //!
 //! The core is deterministic, so it keeps its state in ordered maps, of about 170 different types. With `BTreeMap`,
 //! these maps were 44% of the engine's machine code (ADR 0024). [`OrdMap`] and [`OrdSet`] replace `BTreeMap` and
-//! `BTreeSet`: a method has the name and the behaviour of its counterpart in the standard library.
+//! `BTreeSet`: a method has the name and the behaviour of its counterpart in the standard library. [`Order`] replaces
+//! the sorts of slices.
 #![no_std]
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]

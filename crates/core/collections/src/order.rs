@@ -1,7 +1,7 @@
 //! A sort that is compiled once.
 //!
 //! The standard library compiles a whole sort for each comparison function. This one sorts the positions of the items
-//! through a trait object, and then moves each item to its place. That takes an allocation and about twice the time.
+//! through a trait object, and then moves each item to its place. That is slower, and allocates.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
