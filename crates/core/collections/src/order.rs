@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-/// The stable sorts of a slice, for code that does not run for every request.
+/// The stable sorts of a slice, for code that does not run for every batch of records.
 pub trait Order<T> {
     /// Like [`slice::sort`].
     fn order(&mut self)
